@@ -57,6 +57,8 @@ bool switchboard::cast(const address& to, std::string_view sender, std::uint16_t
 }
 
 void switchboard::when_writable(const std::string& node, const caf::actor& who) {
+  if (node == context_.self.node)
+    return caf::anon_send(who, writable_atom_v, node);
   link(node).when_writable(who);
 }
 

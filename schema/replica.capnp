@@ -20,6 +20,7 @@ struct LeaseRecord {
   lease     @0 :UInt64;
   ttlMillis @1 :UInt32;     # 0: keeps what it has
   version   @2 :UInt64;     # what granted or last renewed it
+  lapsed    @3 :UInt64;     # its rows up to this revision are still to be erased; with ttlMillis 0 that is all there is of it
 }
 
 # What one node has for another, of all slots: one frame. What each write needs stands in lists of numbers alone: with the

@@ -34,6 +34,7 @@ enum class frame_kind : std::uint16_t {
   register_request = 0x010d,
   register_reply = 0x010e,
   confirm_round = 0x010f,
+  watch_hold = 0x0110,
 };
 
 using batch_reply = expected<std::vector<op_result>, store_error>;
@@ -114,6 +115,8 @@ struct node_watch_reply {
   /// Unavailable because of these, which the node can't serve now; the others it could.
   std::vector<slot_id> refused{};
 };
+/// After a frame watch_hold, which has the body of a watch_cancel, a stream sends nothing for so long.
+inline constexpr std::chrono::milliseconds watch_hold_time{200};
 struct watch_cancel {
   subscription_id subscription = 0;
 

@@ -29,13 +29,15 @@ struct renew_command {
 struct end_lease_command {
   lease_id lease = 0;
   std::uint64_t version = 0;
+  /// Of a table in which it has more rows they only lapse (slot_table::end_lease).
+  std::uint32_t at_once = all_at_once;
 
   bool operator==(const end_lease_command&) const = default;
 };
 using command = std::variant<noop_command, batch_command, renew_command, end_lease_command>;
 
 namespace limits {
-/// Leases renewed by one command or held by one slot: they go with the last part of a snapshot.
+/// Leases in one command, or in one part of a snapshot.
 inline constexpr std::size_t leases = 16384;
 } // namespace limits
 

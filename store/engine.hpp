@@ -28,9 +28,14 @@ struct lease_record {
   /// What granted or last renewed it, where the slot is replicated: an expiry names it, so that one decided before a
   /// renewal can't undo it.
   std::uint64_t version = 0;
+  /// Rows that name it and are of this revision or older have lapsed: it has ended since, and they are still to be
+  /// erased. Unless it was granted again, `ttl` is 0.
+  revision lapsed = 0;
 
   bool operator==(const lease_record&) const = default;
 };
+/// Of the rows of a lease that ends: none lapses, however many they are.
+inline constexpr std::uint32_t all_at_once = ~std::uint32_t{0};
 
 struct put_entry {
   shared_entry entry;
@@ -68,6 +73,7 @@ struct slot_image {
   revision index = 0;
   /// In no order; of one table at one revision always in the same.
   std::vector<shared_entry> entries;
+  /// Ascending.
   std::vector<lease_record> leases;
   /// The last entry of the slot's log that is in it; all zero where the slot has no log.
   log_position at{};
@@ -80,6 +86,7 @@ struct slot_image {
   void add(entry row, std::size_t& value_bytes);
   /// The row at a place of `entries`, with its value. Throws value_lost.
   [[nodiscard]] entry row(std::size_t place) const;
+  [[nodiscard]] bool has_lapsed(const shared_entry& row) const noexcept;
   /// Reads what is cold. Throws value_lost.
   void warm();
 };

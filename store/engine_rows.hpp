@@ -2,7 +2,7 @@
 // How the engine writes a slot's rows: key and value as text (docs/formats.md). All numbers big-endian, so that byte
 // order is numeric order.
 //   slot u16, 0x00                     → u64 index, u64 epoch, u64 log index
-//   slot u16, 0x01, lease u64          → u64 ttl in milliseconds, u64 version
+//   slot u16, 0x01, lease u64          → u64 ttl in milliseconds, u64 version, where rows have lapsed u64 up to which
 //   slot u16, 0x02, table u8, key      → u64 version, u64 lease, value
 
 #include "base/bytes.hpp"
@@ -74,6 +74,8 @@ struct write_change {
     append_lease_key(change.lease.id);
     append_be(value, static_cast<std::uint64_t>(change.lease.ttl.count()));
     append_be(value, change.lease.version);
+    if (change.lease.lapsed != 0)
+      append_be(value, change.lease.lapsed);
     return true;
   }
   bool operator()(const erase_lease& change) const {

@@ -112,6 +112,29 @@ TEST_CASE("an engine reads what memory does not hold, as of now or of a moment")
   }
 }
 
+TEST_CASE("rocksdb_engine replaces a slot by as many rows as make a file of their own") {
+  const temporary_directory directory;
+  slot_image many{9000, {}, {{7, 0s, 0, 8000}}, {2, 8}};
+  for (revision i = 2; i < 5000; ++i)
+    many.entries.emplace_back(entry{table::flows, "a/" + std::to_string(i), "new", i, 7});
+  {
+    const auto disk = *open_rocksdb(directory.path(), {"c", 256});
+    const slot_write writes[] = {sample(0, 4), sample(1, 4), sample(2, 9)};
+    REQUIRE(disk->apply(writes));
+    for (int i = 0; i < 12; ++i) // so that files are merged, too
+      REQUIRE(disk->replace(1, many));
+    REQUIRE(disk->flush());
+  }
+  const auto disk = *open_rocksdb(directory.path(), {"c", 256});
+  const auto image = *disk->load(1);
+  std::ranges::sort(many.entries, {}, &shared_entry::key);
+  CHECK((image.entries == many.entries));
+  CHECK(image.leases == many.leases);
+  CHECK(image.at == many.at);
+  CHECK(disk->load(0)->entries.size() == 4);
+  CHECK(disk->load(2)->entries.size() == 4);
+}
+
 TEST_CASE("memory_engine replaces a slot whole") {
   memory_engine disk;
   check_replace(disk);

@@ -32,7 +32,7 @@ public:
   void attached(slot_id slot, const lease_grant& lease);
   void detached(slot_id slot, lease_id id);
 
-  /// Removes the leases whose time has come and returns the slots that must be ticked, ascending, each once.
+  /// Ends the leases whose time has come and returns the slots that must be ticked, ascending, each once.
   /// Cost: O(log leases) for each whose time was up when it was last renewed.
   [[nodiscard]] std::vector<slot_id> expire(timestamp now);
   [[nodiscard]] bool empty() const noexcept { return leases_.empty(); }
@@ -42,6 +42,8 @@ private:
   struct held {
     lease_grant grant;
     std::set<slot_id> slots;
+    /// It is kept for its slots alone, which may have it for longer: when it is granted again, they have to hear so.
+    bool is_over = false;
   };
   std::map<lease_id, held> leases_;
   due_heap<lease_id, timestamp> dues_;

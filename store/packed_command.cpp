@@ -9,7 +9,7 @@ namespace {
 // All numbers big-endian. One byte says what it is; then
 // - of a batch: u16 leases, the leases, and operations up to the end;
 // - of a renewal: u16 leases, the leases;
-// - of a lease's end: u64 lease, u64 version.
+// - of a lease's end: u64 lease, u64 version, and unless all rows go at once u32 how many do.
 // Lease: u64 number, u32 milliseconds, u64 version.
 // Operation: u8 what, u8 table, u16 key bytes, u32 value bytes, u64 lease, u64 expected version, key, value.
 enum class tag : std::uint8_t { noop = 1, batch, renew, end_lease };
@@ -64,7 +64,9 @@ struct measure {
     return size;
   }
   std::size_t operator()(const renew_command& what) const noexcept { return 2 + what.leases.size() * lease_bytes; }
-  std::size_t operator()(const end_lease_command&) const noexcept { return end_bytes; }
+  std::size_t operator()(const end_lease_command& what) const noexcept {
+    return end_bytes + (what.at_once == all_at_once ? 0 : sizeof what.at_once);
+  }
 };
 
 struct packer {
@@ -81,6 +83,8 @@ struct packer {
     auto* at = begin(tag::end_lease);
     store_be64(at, what.lease);
     store_be64(at + 8, what.version);
+    if (what.at_once != all_at_once)
+      store_be32(at + end_bytes, what.at_once);
   }
 
   std::byte* begin(tag what) const noexcept {
@@ -169,7 +173,7 @@ std::optional<store_error> packed_command::fault_of(byte_view data) {
   };
   switch (tag_of(data)) {
   case tag::noop: return ends_after(0);
-  case tag::end_lease: return ends_after(end_bytes);
+  case tag::end_lease: return ends_after(end_bytes) ? ends_after(end_bytes + 4) : std::nullopt;
   case tag::renew: {
     const auto fault = fault_of_leases(data);
     return fault ? fault : ends_after(bytes_of_leases(data));
@@ -201,7 +205,9 @@ operation_view packed_command::next(byte_view& rest) noexcept {
 command packed_command::unpack() const {
   switch (tag_of(data_)) {
   case tag::renew: return renew_command{load_leases(data_)};
-  case tag::end_lease: return end_lease_command{load_be64(data_.data() + 1), load_be64(data_.data() + 9)};
+  case tag::end_lease:
+    return end_lease_command{load_be64(data_.data() + 1), load_be64(data_.data() + 9),
+                             data_.size() > 1 + end_bytes ? load_be32(data_.data() + 1 + end_bytes) : all_at_once};
   case tag::noop:
   case tag::batch: break;
   }

@@ -33,8 +33,9 @@ TEST_CASE("a packed batch says what it was made of") {
 }
 
 TEST_CASE("other packed commands unpack to what they were") {
-  for (const command& what : {command{noop_command{}}, command{renew_command{{{8, std::chrono::hours{24}, 5}}}},
-                              command{renew_command{}}, command{end_lease_command{7, 11}}}) {
+  for (const command& what :
+       {command{noop_command{}}, command{renew_command{{{8, std::chrono::hours{24}, 5}}}}, command{renew_command{}},
+        command{end_lease_command{7, 11}}, command{end_lease_command{7, 11, 64}}}) {
     const auto data = packed(what);
     CHECK_FALSE(packed_command{data}.is_batch());
     CHECK(packed_command{data}.unpack() == what);

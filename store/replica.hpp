@@ -13,8 +13,10 @@
 // - A bug (a committed entry would be lost) throws std::logic_error; a value that was left to the engine and can't be
 //   read there throws value_lost. Whoever drives it takes it out then, as with disk_failed_event.
 //
-// Files: replica.cpp (step, time, register), replica_primary.cpp, replica_backup.cpp, replica_clients.cpp.
+// Files: replica.cpp (step, time, register), replica_primary.cpp, replica_catch_up.cpp, replica_backup.cpp,
+// replica_clients.cpp.
 
+#include "store/catch_up_turns.hpp"
 #include "store/confirm_rounds.hpp"
 #include "store/due_heap.hpp"
 #include "store/few.hpp"
@@ -36,9 +38,9 @@ enum class replica_role : std::uint8_t {
 
 class replica {
 public:
-  /// @param epochs of the node, which all its replicas share.
+  /// @param epochs, turns of the node, which all its replicas share.
   replica(slot_id slot, member self, const replica_options& options, recovered_slot recovered,
-          std::shared_ptr<epoch_count> epochs);
+          std::shared_ptr<epoch_count> epochs, std::shared_ptr<catch_up_turns> turns);
 
   /// Takes an event; what follows from it and others comes with the next settle(), as one message to each replica and
   /// one write to the disk.
@@ -98,9 +100,20 @@ private:
 
   struct transfer {
     std::shared_ptr<const snapshot> state;
-    /// Entries that went with the parts before this one, and with it.
+    /// Entries, and then leases, that went with the parts before this one, and with it.
     std::size_t begin = 0, end = 0;
     std::uint32_t part = 0;
+
+    [[nodiscard]] std::size_t size() const noexcept { return state->image.entries.size() + state->image.leases.size(); }
+  };
+  /// Of a learner that lacks more than a few entries.
+  struct lag {
+    /// Null while it waits for one.
+    catch_up_turns::turn turn;
+    std::optional<transfer> snapshot;
+    /// What it has when its round is over.
+    log_index goal = 0;
+    duration round_began{};
   };
   struct peer {
     log_index next = 0, match = 0;
@@ -120,7 +133,9 @@ private:
     table_set untold = 0;
     /// Its node says it is another incarnation now.
     bool replaced = false;
-    std::unique_ptr<transfer> snapshot;
+    /// A learner that nearly has all: until the next tick nothing commits without it.
+    bool is_awaited = false;
+    std::unique_ptr<lag> behind;
   };
   struct change {
     std::uint64_t expected = 0;
@@ -140,6 +155,7 @@ private:
     std::uint32_t next = 0;
     slot_image image;
     std::size_t bytes = 0;
+    duration heard{};
   };
 
   // replica.cpp
@@ -175,7 +191,6 @@ private:
   void tick_leases();
   void consider_change();
   void drop_members(slot_view& wanted) const;
-  bool add_learner(slot_view& wanted) const;
   [[nodiscard]] bool should_hold(const node_name& node) const;
   [[nodiscard]] bool is_in_place() const;
   /// How long it may go without a message: long when it has everything, and knows it; what has committed since the last
@@ -195,15 +210,26 @@ private:
   void replicate(const member& who, peer& to, bool force);
   /// Else what has committed is told with the next entry, or by a tick: up to 100 ms later.
   [[nodiscard]] bool is_told_at_once(const peer& to) const noexcept {
-    return (to.watched & to.untold) != 0 && !to.probing && !to.snapshot;
+    return (to.watched & to.untold) != 0 && !to.probing && !to.behind;
   }
-  void send_snapshot(const member& who, peer& to);
+  void send_entries(const member& who, peer& to, entry_list entries);
+  void go_back(const member& who, peer& to, log_index next);
   void handle(const member& from, append_reply& reply);
-  void handle(const member& from, snapshot_reply& reply);
-  void handle(const member& from, join_message&);
   void advance_commit();
   /// Who must have an entry before it commits, and confirm a read; null: this one itself. Valid until the next call.
   [[nodiscard]] const std::vector<const peer*>& voters();
+  [[nodiscard]] bool is_voter(const member& who) const noexcept {
+    return view_->view.has(who) || (change_ && change_->wanted.has(who));
+  }
+
+  // replica_catch_up.cpp
+  void handle(const member& from, join_message&);
+  void retain_log();
+  void catch_up(const member& who, peer& to, bool force);
+  void note_progress(peer& of);
+  void send_snapshot(const member& who, peer& to);
+  void handle(const member& from, snapshot_reply& reply);
+  bool add_learner(slot_view& wanted);
 
   // replica_backup.cpp
   void tick_follower();
@@ -245,6 +271,8 @@ private:
 
   const slot_id slot_;
   const member self_;
+  /// Outlives peers_, who have some of them.
+  const std::shared_ptr<catch_up_turns> turns_;
 
   // What ticks and messages look at comes first, and together: of a node with hundreds of slots most have left the
   // cache when their turn comes.
@@ -315,6 +343,8 @@ private:
   duration confirms_since_{};
   std::map<lease_id, lease_time> lease_times_;
   due_heap<lease_id, duration> lease_dues_;
+  /// The last entry that erases lapsed rows.
+  log_index sweep_ = 0;
   /// To whom its place goes. Until that has happened, or was in vain, it takes no writes: none is then under way when
   /// the epoch ends, and no client is left to wonder.
   struct succession {

@@ -11,6 +11,8 @@
 namespace glocal::store {
 
 void replica::tick_follower() {
+  if (incoming_ && since(incoming_->heard) >= options_.abandon_after)
+    incoming_.reset();
   if (!view_) {
     // Nobody ever held this slot. Its first owner starts it, alone; the others join.
     const auto& desired = placement_.desired;
@@ -143,8 +145,9 @@ void replica::handle(const member& from, snapshot_message& message) {
   if (!incoming_ || incoming_->at != message.at) {
     if (message.part != 0) // the parts before it went with a restart, or with another snapshot
       return send_to(from, snapshot_reply{message.at, 0});
-    incoming_ = incoming_snapshot{message.at, 0, {message.index, {}, {}}, 0};
+    incoming_ = incoming_snapshot{message.at, 0, {message.index, {}, {}, message.at}, 0};
   }
+  incoming_->heard = time_;
   if (message.part == incoming_->next) {
     ++incoming_->next;
     auto& image = incoming_->image;

@@ -4,6 +4,7 @@
 #include "store/rules.hpp"
 
 #include <algorithm>
+#include <stdexcept>
 #include <utility>
 
 namespace glocal::store {
@@ -69,7 +70,7 @@ void replica::on(renew_leases_event& event) {
 
 void replica::on(revoke_lease_event& event) {
   if (may_write(event.request))
-    wait_for(propose(end_lease_command{event.lease, 0}), event.request);
+    wait_for(propose(end_lease_command{event.lease, 0, options_.swept_rows}), event.request);
 }
 
 void replica::on(scan_event& event) {
@@ -184,6 +185,8 @@ void replica::answer(read& confirmed) {
 // --- the state machine ---
 
 void replica::apply_committed() {
+  if (commit_ > log_.last().index)
+    throw std::logic_error{"an entry has committed that is not in the log"};
   table_set changed = 0;
   while (applied_.index < commit_) {
     const auto& entry = **log_.find(applied_.index + 1);
@@ -211,9 +214,7 @@ void replica::apply_committed() {
   }
   for (auto& [who, to] : peers_)
     to.untold |= changed;
-  // All members have what is committed: what stays is for those who come back. One goes for each that comes; when all
-  // went that the engine had just flushed, the node had no time for anything else for half a second.
-  log_.retain(options_.retained_entries, options_.retained_bytes, applied_.index);
+  retain_log();
 }
 
 std::vector<row_result> replica::apply(const log_entry& entry, slot_table::changes& work, bool is_told) {
@@ -222,10 +223,14 @@ std::vector<row_result> replica::apply(const log_entry& entry, slot_table::chang
   if (entry.what.is_batch()) {
     const auto leases = entry.what.leases();
     std::size_t count = 0;
+    glocal::store::table mostly{};
     lines_ahead lines;
     log_.expect_retain(lines);
-    entry.what.for_each_operation([&](const operation_view& op) { table_.look_ahead(op, count++ == 0, lines); });
-    watches_.expect(count, lines);
+    entry.what.for_each_operation([&](const operation_view& op) {
+      table_.look_ahead(op, count++ == 0, lines);
+      mostly = op.table;
+    });
+    watches_.expect(mostly, count, lines);
     lines.send_for_all();
     work.mutations.reserve(count);
     work.records.reserve(count);
@@ -251,7 +256,7 @@ std::vector<row_result> replica::apply(const log_entry& entry, slot_table::chang
         held != nullptr && (end->version == 0 || held->version == end->version || !holds(rule::expiry_names_version));
     if (due && end->version != 0)
       table_.count_expiry();
-    results.push_back({due && table_.end_lease(end->lease, work) ? op_code::ok : op_code::no_such_lease});
+    results.push_back({due && table_.end_lease(end->lease, work, end->at_once) ? op_code::ok : op_code::no_such_lease});
   }
   return results;
 }

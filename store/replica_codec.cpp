@@ -41,6 +41,7 @@ void fill(capnp::List<wire::LeaseRecord>::Builder out, const std::vector<lease_r
     out[i].setLease(value[i].id);
     out[i].setTtlMillis(static_cast<std::uint32_t>(value[i].ttl.count()));
     out[i].setVersion(value[i].version);
+    out[i].setLapsed(value[i].lapsed);
   }
 }
 
@@ -168,7 +169,7 @@ std::vector<lease_record> read_leases(capnp::List<wire::LeaseRecord>::Reader in)
     const std::chrono::milliseconds ttl{lease.getTtlMillis()};
     if (ttl > limits::longest_ttl)
       throw refused{store_error::invalid};
-    out.push_back({lease.getLease(), ttl, lease.getVersion()});
+    out.push_back({lease.getLease(), ttl, lease.getVersion(), lease.getLapsed()});
   }
   return out;
 }

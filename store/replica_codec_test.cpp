@@ -84,7 +84,7 @@ TEST_CASE("every message between replicas reads back as it was written") {
   CHECK(reply.epochs == 77);
   const auto part = std::get<snapshot_message>(unpack(pack(messages[3]))->body);
   CHECK(part.entries == std::vector<entry>{samples::row, samples::row});
-  CHECK(part.leases == std::vector<lease_record>{{7, std::chrono::seconds{10}, 11}});
+  CHECK(part.leases == std::vector<lease_record>{{7, std::chrono::seconds{10}, 11, 5}});
   CHECK(part.last);
 }
 

@@ -47,6 +47,15 @@ struct replica_options {
   std::size_t retained_entries = 4096;
   /// ... and of these no more than so many bytes.
   std::size_t retained_bytes = std::size_t{512} << 10;
+  /// While a member is missing, so many bytes of them for each row of the slot: beyond that a snapshot costs little
+  /// more. It is a quarter of the memory that a row takes.
+  std::size_t absence_bytes_a_row = 64;
+  /// ... and so many for one whose turn it is to catch up, which else would need the next snapshot after each.
+  std::size_t catch_up_bytes = std::size_t{256} << 20;
+  /// It loses its turn when it gets no further for so long; its engine may have much to write.
+  std::chrono::milliseconds stuck_after{30'000};
+  /// Rows of a lease that has ended which go at once, and then with each tick.
+  std::uint32_t swept_rows = 64;
   /// Values under so many bytes stay in memory, whatever trim() is told.
   std::size_t smallest_cold = smallest_cold_value;
 };

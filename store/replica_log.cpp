@@ -50,8 +50,8 @@ void replica_log::truncate_after(log_index index) {
     same_epoch_from_ = last_.index;
 }
 
-void replica_log::retain(std::size_t entries, std::size_t bytes, log_index index) {
-  while (base_.index < index && !entries_.empty() && (entries_.size() > entries || payload_ > bytes)) {
+void replica_log::retain(std::size_t entries, std::size_t bytes, log_index index, std::size_t spared_bytes) {
+  while (base_.index < index && payload_ > spared_bytes && (entries_.size() > entries || payload_ > bytes)) {
     prefetch_piece(entries_.front().get(), entries_.front()->payload()); // the heap gives it to the next entry
     base_ = entries_.front()->at;
     payload_ -= entries_.front()->payload();

@@ -51,8 +51,8 @@ public:
     lines.add(oldest - cache_line_bytes / 2); // its count of users, and what the heap knows of it
   }
   /// Forgets what comes before the last `entries` of them, or before their last `bytes` of payload, but nothing after
-  /// `index`.
-  void retain(std::size_t entries, std::size_t bytes, log_index index);
+  /// `index`, and nothing once no more than `spared_bytes` are left.
+  void retain(std::size_t entries, std::size_t bytes, log_index index, std::size_t spared_bytes = 0);
   void reset(log_position base);
 
 private:

@@ -28,7 +28,7 @@ void replica::become_primary() {
   }
   // Everything in this log, committed or not, becomes committed with the no-op: whatever an earlier primary
   // acknowledged is in it, because this is one of the members that had to have it (rules 1 and 3).
-  noop_ = propose(noop_command{});
+  sweep_ = noop_ = propose(noop_command{});
   refresh_peers();
   for (auto& [who, to] : peers_)
     replicate(who, to, true);
@@ -45,8 +45,11 @@ void replica::refresh_peers() {
     }
   // Members that were dropped come back as learners, when they ask.
   erase_if(peers_, [&](const auto& known) {
-    const bool counts = view_->view.has(known.first) || (change_ && change_->wanted.has(known.first));
-    return !counts && since(known.second.heard) >= options_.drop_after;
+    const bool counts = is_voter(known.first);
+    const auto& to = known.second;
+    if (!to.behind || !to.behind->turn)
+      return !counts && since(to.heard) >= options_.drop_after;
+    return !counts && (since(to.heard) >= options_.abandon_after || since(to.progressed) >= options_.stuck_after);
   });
 }
 
@@ -92,7 +95,10 @@ void replica::advance_commit() {
   for (const auto* voter : voters())
     matches_.push_back(voter == nullptr ? durable_ : voter->match);
   std::sort(matches_.begin(), matches_.end());
-  const auto everywhere = holds(rule::every_member_commits) ? matches_.front() : matches_[(matches_.size() - 1) / 2];
+  auto everywhere = holds(rule::every_member_commits) ? matches_.front() : matches_[(matches_.size() - 1) / 2];
+  for (const auto& [who, to] : peers_)
+    if (to.is_awaited)
+      everywhere = std::min(everywhere, to.match);
   if (everywhere <= commit_)
     return;
   commit_ = everywhere;
@@ -118,11 +124,12 @@ void replica::tick_primary() {
 /// Of a primary with which all is as it should be; any other looks at every tick.
 replica::duration replica::primary_due() const {
   const auto last = log_.last().index;
-  if (!serving() || commit_ != last || succession_ || !reads_.empty() || !confirming_.empty() || !is_in_place())
+  if (!serving() || commit_ != last || succession_ || !reads_.empty() || !confirming_.empty() || !is_in_place() ||
+      table_.has_lapsed_rows())
     return {};
   auto due = read_at_ + options_.refresh;
   for (const auto& [who, to] : peers_) {
-    if (!view_->view.has(who) || to.match != last || to.probing || to.snapshot || to.replaced)
+    if (!view_->view.has(who) || to.match != last || to.probing || to.behind || to.replaced)
       return {};
     due = std::min({due, to.sent + pause_of(to), std::min(to.heard, to.progressed) + options_.drop_after});
   }
@@ -138,13 +145,17 @@ void replica::tick_leases() {
   });
   for (const auto id : over) {
     lease_times_.at(id).ending = true;
-    propose(end_lease_command{id, table_.find_lease(id)->version});
+    propose(end_lease_command{id, table_.find_lease(id)->version, options_.swept_rows});
   }
+  if (table_.has_lapsed_rows() && commit_ >= sweep_)
+    sweep_ = propose(batch_command{table_.sweep(options_.swept_rows), {}});
 }
 
 // --- the view ---
 
 void replica::consider_change() {
+  for (auto& [who, to] : peers_)
+    to.is_awaited = false;
   if (setting_)
     return;
   if (change_) { // unknown so far: the same again, until the answer is definite
@@ -179,24 +190,6 @@ void replica::drop_members(slot_view& wanted) const {
   drop(lost);
   if (wanted.members.size() >= slow.size() + options_.min_isr)
     drop(slow);
-}
-
-bool replica::add_learner(slot_view& wanted) const {
-  // Before the no-op has committed, commit_ may be behind what the primary before acknowledged, and a learner that has
-  // it all by our count would lack that (rule 5).
-  if (commit_ < noop_ && holds(rule::joiner_after_noop))
-    return false;
-  for (const auto& [who, known] : peers_) {
-    // What drop_members asks, too: else one that was here before is let in and dropped by turns.
-    const bool reachable = since(known.heard) < 3 * options_.heartbeat && since(known.progressed) < options_.drop_after;
-    const bool caught_up = known.match >= commit_ && !known.snapshot;
-    if (view_->view.has(who) || known.replaced || !reachable || !caught_up || !should_hold(who.node))
-      continue;
-    wanted.members.push_back(who);
-    std::sort(wanted.members.begin(), wanted.members.end());
-    return true;
-  }
-  return false;
 }
 
 /// Placement wants it here, or has not said yet what it wants.
@@ -270,15 +263,10 @@ void replica::hand_over() {
 void replica::replicate(const member& who, peer& to, bool force) {
   if (!force && to.next > log_.last().index)
     return;
-  if (to.snapshot) {
-    if (force)
-      send_snapshot(who, to);
-    return;
-  }
-  if (to.next <= log_.base().index) {
-    to.snapshot = std::make_unique<transfer>(transfer{std::make_shared<const snapshot>(committed()), 0, 0, 0});
-    return send_snapshot(who, to);
-  }
+  if (!to.behind && to.next <= log_.base().index)
+    to.behind = std::make_unique<lag>();
+  if (to.behind)
+    return catch_up(who, to, force);
   if (to.probing && !force)
     return;
   do {
@@ -287,65 +275,39 @@ void replica::replicate(const member& who, peer& to, bool force) {
     if (entries.empty() && !force)
       return;
     const auto count = entries.size();
-    send_to(who, append_message{{*log_.epoch_at(to.next - 1), to.next - 1}, std::move(entries), commit_, confirm_});
-    to.sent = time_;
-    to.told = commit_;
-    to.untold = 0;
+    send_entries(who, to, std::move(entries));
     force = false;
     if (to.probing || count == 0)
       return;
-    to.next += count;
   } while (to.next <= log_.last().index);
 }
 
-void replica::send_snapshot(const member& who, peer& to) {
-  auto& sending = *to.snapshot;
-  const auto& image = sending.state->image;
-  std::size_t bytes = 0;
-  sending.end = sending.begin;
-  snapshot_message part{sending.state->at, image.index, sending.part, false, {}, {}};
-  // Rows may be cold, and each of them a look at the disk, for which all slots of the shard wait. Which ones are must
-  // not matter: a receiver puts together what it got of two transfers of one state.
-  constexpr std::size_t most_rows = 1024;
-  const auto end = std::min(image.entries.size(), sending.begin + most_rows);
-  for (; sending.end < end && bytes < options_.message_bytes; ++sending.end) {
-    part.entries.push_back(image.row(sending.end));
-    bytes += framing_bytes + payload_bytes(part.entries.back());
-  }
-  part.last = sending.end == image.entries.size();
-  if (part.last)
-    part.leases = image.leases;
+/// Those from `to.next` on, or none.
+void replica::send_entries(const member& who, peer& to, entry_list entries) {
+  const auto prev = std::max(to.next - 1, log_.base().index);
+  if (!to.probing)
+    to.next += entries.size();
+  send_to(who, append_message{{*log_.epoch_at(prev), prev}, std::move(entries), commit_, confirm_});
   to.sent = time_;
-  send_to(who, std::move(part));
+  to.told = commit_;
+  to.untold = 0;
 }
 
-void replica::handle(const member& from, snapshot_reply& reply) {
-  const auto known = peers_.find(from);
-  if (role_ != replica_role::primary || known == peers_.end())
+/// It has refused entries and wants those from `next` on. It says so for each message that was on its way, and one
+/// answer will do.
+void replica::go_back(const member& who, peer& to, log_index next) {
+  if (to.behind && to.behind->snapshot) {
+    if (next <= log_.base().index)
+      return;
+    to.behind->snapshot.reset();
+  } else if (to.probing && to.next == next) {
     return;
-  auto& to = known->second;
-  hear_of(to);
-  if (!to.snapshot || to.snapshot->state->at != reply.at)
-    return;
-  auto& sending = *to.snapshot;
-  if (reply.next == 0 && sending.part != 0) { // it has forgotten what it had
-    sending.begin = 0;
-    sending.part = 0;
-    return send_snapshot(from, to);
   }
-  // It may have more than this transfer has sent: of one before it, of the same state.
-  if (reply.next <= sending.part)
-    return;
-  to.progressed = time_;
-  if (sending.end == sending.state->image.entries.size()) {
-    to.next = reply.at.index + 1;
-    to.snapshot.reset();
-    to.probing = true;
-    return replicate(from, to, true);
-  }
-  sending.begin = sending.end;
-  ++sending.part;
-  send_snapshot(from, to);
+  to.probing = true;
+  to.next = next;
+  if (!to.behind && next + options_.message_entries / 8 <= commit_ && !is_voter(who))
+    to.behind = std::make_unique<lag>();
+  replicate(who, to, true);
 }
 
 void replica::handle(const member& from, append_reply& reply) {
@@ -361,38 +323,20 @@ void replica::handle(const member& from, append_reply& reply) {
     return std::min(std::max(checked, to.match), log_.last().index) + 1;
   };
   if (reply.rejected) {
-    to.snapshot.reset();
-    to.probing = true;
-    to.next = next_after(reply.checked);
-    replicate(from, to, true);
+    go_back(from, to, next_after(reply.checked));
   } else {
     if (reply.match > to.match || reply.match >= log_.last().index)
       to.progressed = time_;
     to.match = std::max(to.match, reply.match);
-    if (to.probing && !to.snapshot) {
+    if (to.probing && !(to.behind && to.behind->snapshot)) {
       to.probing = false;
       to.next = next_after(reply.checked);
     }
+    if (to.behind)
+      note_progress(to);
     acknowledged_ = true;
   }
   check_confirmation();
-}
-
-void replica::handle(const member& from, join_message&) {
-  if (role_ != replica_role::primary || !should_hold(from.node))
-    return;
-  for (auto& [who, known] : peers_)
-    if (who.node == from.node && who != from && who.incarnation < from.incarnation)
-      known.replaced = true;
-  auto& to = peers_[from];
-  if (to.next == 0)
-    to.next = log_.last().index + 1;
-  hear_of(to);
-  if (to.sent == duration{})
-    to.progressed = time_;
-  // One that was here before answers what it has now.
-  if (!view_->view.has(from) && !to.snapshot)
-    replicate(from, to, true);
 }
 
 } // namespace glocal::store

@@ -1,6 +1,7 @@
 #include "store/rocksdb_engine.hpp"
 
 #include "base/bytes.hpp"
+#include "base/log.hpp"
 #include "store/engine_rows.hpp"
 #include "store/rocksdb_engine_file.hpp"
 
@@ -13,6 +14,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdio>
 #include <cstring>
 #include <string>
 #include <string_view>
@@ -26,9 +28,8 @@ namespace {
 //   0xff "log"                         → (empty) a log was begun beside this directory
 //   0xff "life", slot u16              → u64 how many replicas of the slot have left; from format 3 on
 //   slot u16, ...                      → engine_rows.hpp
-constexpr std::uint32_t format_version = 2;
-/// Of a directory that a slot has left. A program that knows 2 alone would take who comes back for who was there.
-constexpr std::uint32_t format_with_lives = 3;
+/// 3 has lives, 4 rows that have lapsed. A directory of an older format gets this one when it is opened.
+constexpr std::uint32_t format_version = 4, oldest_format = 2;
 const std::string format_key = "\xff"
                                "format";
 const std::string log_key = "\xff"
@@ -50,8 +51,20 @@ constexpr std::size_t write_buffer_bytes = std::size_t{64} << 20;
 constexpr std::size_t changes_of_a_file = 4096;
 /// Nobody reads while the store runs, so files may wait to be merged: half as much is written again.
 constexpr int files_to_merge = 8;
-/// RocksDB's own log files grow without bound otherwise.
-constexpr std::size_t max_info_log_bytes = std::size_t{1} << 20;
+
+/// RocksDB's complaints, in the node's log. With a file of its own on a disk that is full, it aborts the process (7.8).
+class complaints final : public rocksdb::Logger {
+public:
+  complaints() : rocksdb::Logger{rocksdb::WARN_LEVEL} {}
+
+  using rocksdb::Logger::Logv;
+  void LogHeader(const char*, va_list) override {}
+  [[gnu::format(printf, 2, 0)]] void Logv(const char* format, va_list arguments) override {
+    char text[512];
+    std::vsnprintf(text, sizeof text, format, arguments);
+    spdlog::warn("RocksDB: {}", text);
+  }
+};
 
 std::string identity_text(const engine_identity& identity, std::uint64_t incarnation) {
   std::string out;
@@ -121,25 +134,11 @@ public:
   expected<void, engine_failure> write(std::span<const slot_write> writes, bool sync) override {
     rocksdb::WriteOptions options;
     options.sync = sync;
-    return write(writes, options);
+    return write(writes, options, false);
   }
 
   expected<void, engine_failure> apply(std::span<const slot_write> writes, const pause& between) override {
-    std::size_t changes = 0;
-    for (const auto& each : writes)
-      changes += each.mutations.size();
-    if (changes < changes_of_a_file)
-      return write(writes, without_log());
-    const auto path = directory_ + "/next.rows";
-    auto status = write_sorted_file(*db_, path, writes, between);
-    rocksdb::IngestExternalFileOptions how;
-    how.move_files = true;
-    how.write_global_seqno = false;
-    if (status.ok())
-      status = db_->IngestExternalFile({path}, how);
-    if (!status.ok())
-      return unexpected{failure("can't write", status)};
-    return {};
+    return apply(writes, between, false);
   }
 
   expected<void, engine_failure> flush() override {
@@ -149,18 +148,14 @@ public:
   }
 
   expected<void, engine_failure> replace(slot_id slot, const slot_image& image) override {
-    rocksdb::WriteBatch all;
-    all.DeleteRange(record_key(slot, record_type::index),
-                    record_key(static_cast<slot_id>(slot + 1), record_type::index));
-    std::string key, value;
+    slot_write all{slot, image.index, {}, image.at};
+    all.mutations.reserve(image.entries.size() + image.leases.size());
     for (const auto& row : image.entries)
-      add(all, slot, put_entry{row}, key, value);
+      all.mutations.emplace_back(put_entry{row});
     for (const auto& lease : image.leases)
-      add(all, slot, put_lease{lease}, key, value);
-    all.Put(record_key(slot, record_type::index), position_text(image.index, image.at));
-    if (const auto status = db_->Write(without_log(), &all); !status.ok())
-      return unexpected{failure("can't write", status)};
-    return {};
+      all.mutations.emplace_back(put_lease{lease});
+    return apply(
+        {&all, 1}, [](double) {}, true);
   }
 
   std::uint64_t incarnation() const override { return incarnation_; }
@@ -182,21 +177,12 @@ public:
       return unexpected{known.error()};
     const auto before = known->find(slot);
     const auto count = before == known->end() ? std::uint64_t{1} : before->second + 1;
-    std::string identity;
-    if (const auto status = db_->Get({}, format_key, &identity); !status.ok())
-      return unexpected{failure("can't read", status)};
-    std::string newer;
-    append_be(newer, format_with_lives);
-    identity.replace(0, newer.size(), newer);
     std::string key = life_prefix, value;
     append_be(key, slot);
     append_be(value, count);
-    rocksdb::WriteBatch both;
-    both.Put(format_key, identity);
-    both.Put(key, value);
     rocksdb::WriteOptions synced;
     synced.sync = true;
-    if (const auto status = db_->Write(synced, &both); !status.ok())
+    if (const auto status = db_->Put(synced, key, value); !status.ok())
       return unexpected{failure("can't write", status)};
     return count;
   }
@@ -263,10 +249,33 @@ private:
     return options;
   }
 
-  expected<void, engine_failure> write(std::span<const slot_write> writes, const rocksdb::WriteOptions& options) {
+  /// @param replaces whether all that their slots held before goes.
+  expected<void, engine_failure> apply(std::span<const slot_write> writes, const pause& between, bool replaces) {
+    std::size_t changes = 0;
+    for (const auto& each : writes)
+      changes += each.mutations.size();
+    if (changes < changes_of_a_file)
+      return write(writes, without_log(), replaces);
+    const auto path = directory_ + "/next.rows";
+    auto status = write_sorted_file(*db_, path, writes, between, replaces);
+    rocksdb::IngestExternalFileOptions how;
+    how.move_files = true;
+    how.write_global_seqno = false;
+    if (status.ok())
+      status = db_->IngestExternalFile({path}, how);
+    if (!status.ok())
+      return unexpected{failure("can't write", status)};
+    return {};
+  }
+
+  expected<void, engine_failure> write(std::span<const slot_write> writes, const rocksdb::WriteOptions& options,
+                                       bool replaces) {
     rocksdb::WriteBatch all;
     std::string key, value;
     for (const auto& write : writes) {
+      if (replaces)
+        all.DeleteRange(record_key(write.slot, record_type::index),
+                        record_key(static_cast<slot_id>(write.slot + 1), record_type::index));
       for (const auto& change : write.mutations)
         add(all, write.slot, change, key, value);
       all.Put(record_key(write.slot, record_type::index), position_text(write.index, write.at));
@@ -298,11 +307,12 @@ private:
       image.at = {read_be<std::uint64_t>(value.substr(8)), read_be<std::uint64_t>(value.substr(16))};
       return true;
     case record_type::lease:
-      if (key.size() != 11 || value.size() != 16)
+      if (key.size() != 11 || (value.size() != 16 && value.size() != 24))
         return false;
       image.leases.push_back({read_be<std::uint64_t>(key.substr(3)),
                               std::chrono::milliseconds{static_cast<std::int64_t>(read_be<std::uint64_t>(value))},
-                              read_be<std::uint64_t>(value.substr(8))});
+                              read_be<std::uint64_t>(value.substr(8)),
+                              value.size() > 16 ? read_be<std::uint64_t>(value.substr(16)) : 0});
       return true;
     case record_type::entry: {
       auto row = read_entry(key, value);
@@ -342,8 +352,7 @@ rocksdb::Options make_options(const std::filesystem::path& directory, std::size_
   rocksdb::Options options;
   options.create_if_missing = true;
   options.write_buffer_size = write_buffer_bytes;
-  options.max_log_file_size = max_info_log_bytes;
-  options.keep_log_file_num = 2;
+  options.info_log = std::make_shared<complaints>();
   // Statistics dumps are timers; an idle node has none that it does not need.
   options.stats_dump_period_sec = 0;
   options.stats_persist_period_sec = 0;
@@ -372,15 +381,15 @@ rocksdb::Options make_options(const std::filesystem::path& directory, std::size_
 /// What is wrong with the identity found; empty when nothing is.
 std::string compare(const std::string& directory, std::string_view found, const engine_identity& wanted) {
   const auto advice = " Give this node a directory of its own, or remove that one if its contents are not needed.";
-  if (found.size() >= 4 && read_be<std::uint32_t>(found) < format_version)
+  if (found.size() >= 4 && read_be<std::uint32_t>(found) < oldest_format)
     return "The store's directory " + directory + " has format " + std::to_string(read_be<std::uint32_t>(found)) +
            ", of a store that kept one copy of each slot; this program can't take it over." + advice;
   if (found.size() < 14)
     return "The store's directory " + directory + " has a damaged format record." + advice;
   const auto format = read_be<std::uint32_t>(found);
-  if (format > format_with_lives)
+  if (format > format_version)
     return "The store's directory " + directory + " has format " + std::to_string(format) +
-           ", newer than this program's " + std::to_string(format_with_lives) + ". Run the newer program.";
+           ", newer than this program's " + std::to_string(format_version) + ". Run the newer program.";
   const auto cluster = found.substr(6, found.size() - 14);
   if (cluster != wanted.cluster)
     return "The store's directory " + directory + " belongs to cluster '" + std::string{cluster} + "', not to '" +
@@ -416,19 +425,20 @@ open_rocksdb(const std::filesystem::path& directory, const engine_identity& iden
           .count());
   std::string found;
   const auto lookup = db->Get({}, format_key, &found);
-  if (lookup.IsNotFound()) {
-    rocksdb::WriteOptions synced;
-    synced.sync = true;
-    if (const auto written = db->Put(synced, format_key, identity_text(identity, incarnation)); !written.ok())
-      return unexpected{
-          engine_failure{"Can't write to the store's directory " + directory.string() + ": " + written.ToString()}};
-  } else if (!lookup.ok()) {
+  if (lookup.ok()) {
+    if (auto problem = compare(directory.string(), found, identity); !problem.empty())
+      return unexpected{engine_failure{std::move(problem)}};
+    incarnation = read_be<std::uint64_t>(std::string_view{found}.substr(found.size() - 8));
+  } else if (!lookup.IsNotFound()) {
     return unexpected{engine_failure{"Can't read the store's directory " + directory.string() + ": " +
                                      lookup.ToString() + advice(lookup)}};
-  } else if (auto problem = compare(directory.string(), found, identity); !problem.empty()) {
-    return unexpected{engine_failure{std::move(problem)}};
-  } else {
-    incarnation = read_be<std::uint64_t>(std::string_view{found}.substr(found.size() - 8));
+  }
+  if (const auto wanted = identity_text(identity, incarnation); wanted != found) {
+    rocksdb::WriteOptions synced;
+    synced.sync = true;
+    if (const auto written = db->Put(synced, format_key, wanted); !written.ok())
+      return unexpected{
+          engine_failure{"Can't write to the store's directory " + directory.string() + ": " + written.ToString()}};
   }
   return std::unique_ptr<engine>{std::make_unique<rocksdb_engine>(std::move(db), directory.string(), incarnation)};
 }

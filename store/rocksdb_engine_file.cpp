@@ -25,7 +25,7 @@ public:
   sorted_file(rocksdb::DB& db, std::string path, const engine::pause& between)
       : path_{std::move(path)}, between_{between}, out_{file_options(db), db.GetOptions()} {}
 
-  [[nodiscard]] rocksdb::Status write(std::span<const slot_write> writes) {
+  [[nodiscard]] rocksdb::Status write(std::span<const slot_write> writes, bool replaces) {
     std::vector<const slot_write*> by_slot;
     by_slot.reserve(writes.size());
     for (const auto& each : writes) {
@@ -37,6 +37,9 @@ public:
     for (auto begin = by_slot.begin(); begin != by_slot.end() && status.ok();) {
       const auto end = std::ranges::upper_bound(begin, by_slot.end(), (*begin)->slot, {}, &slot_write::slot);
       status = write_slot({begin, end});
+      if (const auto slot = (*begin)->slot; replaces && status.ok()) // of older files only
+        status = out_.DeleteRange(record_key(slot, record_type::index),
+                                  record_key(static_cast<slot_id>(slot + 1), record_type::index));
       begin = end;
     }
     return status.ok() ? out_.Finish() : status;
@@ -170,8 +173,8 @@ private:
 } // namespace
 
 rocksdb::Status write_sorted_file(rocksdb::DB& db, const std::string& path, std::span<const slot_write> writes,
-                                  const engine::pause& between) {
-  return sorted_file{db, path, between}.write(writes);
+                                  const engine::pause& between, bool replaces) {
+  return sorted_file{db, path, between}.write(writes, replaces);
 }
 
 } // namespace glocal::store

@@ -17,8 +17,10 @@ class DB;
 
 namespace glocal::store {
 
-/// @param path where it goes. @param between called after each slot's part.
+/// @param path where it goes. @param between called now and then.
+/// @param replaces whether all that their slots held before goes.
 [[nodiscard]] rocksdb::Status write_sorted_file(rocksdb::DB& db, const std::string& path,
-                                                std::span<const slot_write> writes, const engine::pause& between);
+                                                std::span<const slot_write> writes, const engine::pause& between,
+                                                bool replaces);
 
 } // namespace glocal::store

@@ -75,8 +75,20 @@ void row_index::erase(const row& gone) {
 }
 
 void row_index::sort_fresh() const {
-  std::ranges::sort(fresh_, less{});
+  // Of copies that stand side by side: where they are, each comparison is three looks at memory that is in no cache.
+  std::size_t bytes = 0;
+  for (const auto* row : fresh_)
+    bytes += key_of(row).size();
+  std::string keys;
+  keys.reserve(bytes);
+  std::vector<std::pair<std::string_view, const row*>> sorted;
+  sorted.reserve(fresh_.size());
   for (const auto* row : fresh_) {
+    const auto begin = keys.size();
+    sorted.emplace_back(std::string_view{keys += key_of(row)}.substr(begin), row);
+  }
+  std::ranges::sort(sorted);
+  for (const auto& [key, row] : sorted) {
     order_.insert(order_.end(), row); // the hint is right for the first scan, and when keys count up
     row->fresh_place = in_order;
   }

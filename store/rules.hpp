@@ -51,6 +51,8 @@ enum class rule : std::uint8_t {
   full_time_after_takeover,
   /// 8. An owner treats its lease as lost at expiry minus the clock error.
   owner_gives_up_early,
+  /// 8. Rows that have lapsed with their lease are still so after a restart or a snapshot.
+  lapse_is_durable,
   /// 9. The failure detector is never needed for safety: a silent member counts until the register says otherwise.
   detector_decides_nothing,
   /// 10. Existing views keep serving while the register is down.

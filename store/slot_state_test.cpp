@@ -346,5 +346,8 @@ TEST_CASE("a node's lease book says which slots to renew and to tick") {
   CHECK(book.expire(start + 14s).empty());
   CHECK(book.expire(start + 15s) == std::vector<slot_id>{2});
   CHECK_FALSE(book.find(7));
+  CHECK_FALSE(book.renew(7, start + 15s));
+  CHECK(book.holders(7) == std::vector<slot_id>{2}); // until the slot has ended it, too
+  book.detached(2, 7);
   CHECK(book.size() == 1);
 }

@@ -22,6 +22,11 @@ entry slot_image::row(std::size_t place) const {
   return out;
 }
 
+bool slot_image::has_lapsed(const shared_entry& row) const noexcept {
+  const auto its = std::ranges::lower_bound(leases, row.lease(), {}, &lease_record::id);
+  return its != leases.end() && its->id == row.lease() && row.version() <= its->lapsed;
+}
+
 void slot_image::warm() {
   for (const auto place : cold)
     entries[place] = row(place);
@@ -31,8 +36,12 @@ void slot_image::warm() {
 
 slot_table::slot_table(slot_image image, std::size_t smallest_cold)
     : index_{image.index}, smallest_cold_{smallest_cold}, values_{std::move(image.values)} {
-  for (const auto& lease : image.leases)
-    leases_[lease.id] = {lease.ttl, lease.version, {}};
+  for (const auto& lease : image.leases) {
+    if (lease.ttl.count() != 0)
+      leases_[lease.id] = {lease.ttl, lease.version, {}};
+    if (lease.lapsed != 0)
+      ended_[lease.id].at = lease.lapsed;
+  }
   auto cold = image.cold.begin();
   for (std::size_t place = 0; place < image.entries.size(); ++place) {
     auto& entry = image.entries[place];
@@ -45,8 +54,10 @@ slot_table::slot_table(slot_image image, std::size_t smallest_cold)
       value_bytes_ += counted(row.now);
     }
     // An entry whose lease record is missing would never go; it can't come from our own writes, which are atomic.
-    if (const auto held = leases_.find(row.now.lease()); held != leases_.end())
-      attach(held->second, row);
+    if (has_lapsed(row))
+      ended_[row.now.lease()].rows.add(row);
+    else if (const auto held = leases_.find(row.now.lease()); held != leases_.end())
+      held->second.rows.add(row);
   }
   cold_count_ = image.cold.size();
 }
@@ -54,6 +65,8 @@ slot_table::slot_table(slot_image image, std::size_t smallest_cold)
 row_result slot_table::apply(const operation_view& op, std::span<const lease_record> grants, std::uint64_t stamp,
                              changes& out, bool is_told) {
   const auto* row = rows_of(op.table).find(op.key);
+  if (row != nullptr && has_lapsed(*row))
+    remove(*std::exchange(row, nullptr), out);
   const auto conflict = [&] {
     ++counters_.conflicts;
     return row_result{op_code::conflict, row != nullptr && is_told ? warm(*row) : shared_entry{}};
@@ -102,7 +115,7 @@ slot_table::written slot_table::write(const operation_view& op, const row_index:
     row = &rows_of(op.table).insert(now);
   }
   if (lease != nullptr)
-    attach(*lease, *row);
+    lease->rows.add(*row);
   out.durable |= !is_volatile(op.table);
   out.mutations.emplace_back(put_entry{now});
   out.records.push_back({now});
@@ -120,66 +133,14 @@ void slot_table::remove(const row_index::row& gone, changes& out) {
   out.records.push_back({std::move(last), true});
 }
 
-slot_table::held_lease* slot_table::hold(lease_id lease, std::span<const lease_record> grants, std::uint64_t stamp,
-                                         changes& out) {
-  if (const auto held = leases_.find(lease); held != leases_.end())
-    return &held->second;
-  const auto granted = std::ranges::find(grants, lease, &lease_record::id);
-  if (granted == grants.end())
-    return nullptr;
-  out.mutations.emplace_back(put_lease{{lease, granted->ttl, stamp}});
-  out.leases.push_back({lease, true});
-  return &leases_.emplace(lease, held_lease{granted->ttl, stamp, {}}).first->second;
-}
-
-void slot_table::attach(held_lease& lease, const row_index::row& row) {
-  row.lease_place = static_cast<std::uint32_t>(lease.rows.size());
-  lease.rows.push_back(&row);
-}
-
-void slot_table::detach(const row_index::row& row, changes& out) {
-  const auto held = leases_.find(row.now.lease());
-  if (held == leases_.end())
-    return;
-  auto& rows = held->second.rows;
-  rows.back()->lease_place = row.lease_place;
-  rows[row.lease_place] = rows.back();
-  rows.pop_back();
-  if (!rows.empty())
-    return;
-  out.mutations.emplace_back(erase_lease{held->first});
-  out.leases.push_back({held->first, false});
-  leases_.erase(held);
-}
-
-bool slot_table::renew(const lease_record& lease, std::uint64_t stamp, changes& out) {
-  const auto held = leases_.find(lease.id);
-  if (held == leases_.end())
-    return false;
-  if (lease.ttl.count() != 0)
-    held->second.ttl = lease.ttl;
-  held->second.version = stamp;
-  out.mutations.emplace_back(put_lease{{lease.id, held->second.ttl, stamp}});
-  return true;
-}
-
-bool slot_table::end_lease(lease_id lease, changes& out) {
-  const auto held = leases_.find(lease);
-  if (held == leases_.end())
-    return false;
-  auto rows = held->second.rows; // a copy: removing the last entry ends the lease
-  // In an order that all replicas share, whatever was attached when.
-  std::ranges::sort(rows, {}, [](const auto* row) { return std::pair{row->now.table(), row->now.key()}; });
-  for (const auto* row : rows)
-    remove(*row, out);
-  return true;
-}
-
 scan_reply_action slot_table::scan(const scan_event& event) {
   ++counters_.scans;
   scan_reply_action reply{event.request, {}, false};
   std::size_t size = 0;
-  scan(event.from, event.prefix, event.after, [&](entry row) {
+  rows_of(event.from).scan(event.prefix, event.after, [&](const row_index::row& found) {
+    if (has_lapsed(found))
+      return true;
+    auto row = whole(found);
     size += payload_bytes(row);
     // At least one entry, so that a page always moves on.
     reply.more = reply.entries.size() >= event.limit || (size > event.max_bytes && !reply.entries.empty());
@@ -192,7 +153,7 @@ scan_reply_action slot_table::scan(const scan_event& event) {
 
 row_result slot_table::read(table in, std::string_view key) {
   const auto* row = rows_of(in).find(key);
-  return row != nullptr ? row_result{op_code::ok, warm(*row)} : row_result{op_code::not_found};
+  return row != nullptr && !has_lapsed(*row) ? row_result{op_code::ok, warm(*row)} : row_result{op_code::not_found};
 }
 
 std::vector<row_result> slot_table::read(std::span<const operation_view> gets) {
@@ -266,16 +227,19 @@ void slot_table::trim(revision flushed, std::size_t keep) {
   }
 }
 
-const slot_table::held_lease* slot_table::find_lease(lease_id id) const {
-  const auto held = leases_.find(id);
-  return held == leases_.end() ? nullptr : &held->second;
-}
-
 std::size_t slot_table::entry_count() const noexcept {
   std::size_t total = 0;
   for (const auto& rows : tables_)
     total += rows.size();
   return total;
+}
+
+table_set slot_table::tables_beyond(std::size_t rows) const noexcept {
+  table_set out = 0;
+  for (const auto each : all_tables)
+    if (tables_[static_cast<std::size_t>(each)].size() > rows)
+      out |= set_of(each);
+  return out;
 }
 
 slot_image slot_table::image() const {
@@ -291,7 +255,11 @@ slot_image slot_table::image() const {
   if (!out.cold.empty())
     out.values = values_->frozen();
   for (const auto& [id, held] : leases_)
-    out.leases.push_back({id, held.ttl, held.version});
+    out.leases.push_back(record_of(id));
+  for (const auto& [id, ended] : ended_)
+    if (!leases_.contains(id))
+      out.leases.push_back(record_of(id));
+  std::ranges::sort(out.leases, {}, &lease_record::id);
   return out;
 }
 

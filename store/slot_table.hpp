@@ -7,11 +7,17 @@
 // Rows are in memory, with their keys, versions and leases. The values of some may be cold: only the engine has them
 // (trim). That changes what an operation costs, and nothing else.
 //
+// A lease ends in one step, however much hangs on it: many rows only *lapse*. No operation finds these any more, and
+// each is erased, for disks and watchers, by the next one that is applied to its key (sweep). To erase 8 million at
+// once stopped a store for 23 s.
+//
 // Invariants: `index` is the number of changes ever made; a lease is held exactly while an entry hangs on it; of a row
 // that is cold the engine has the value of just its version.
 
+#include "store/few.hpp"
 #include "store/row_index.hpp"
 #include "store/slot_events.hpp"
+#include "store/table_set.hpp"
 
 #include <array>
 #include <map>
@@ -40,12 +46,19 @@ public:
     /// Some change is of a table whose writes must be durable before anybody is told.
     bool durable = false;
   };
+  /// What hangs on a lease; each row knows its place.
+  struct leased_rows {
+    few_map<table, std::vector<const row_index::row*>> of_table;
+
+    void add(const row_index::row& row);
+    void remove(const row_index::row& row);
+    [[nodiscard]] std::size_t size() const noexcept;
+  };
   struct held_lease {
     std::chrono::milliseconds ttl{};
     /// Stamp of the operation that granted or last renewed it.
     std::uint64_t version = 0;
-    /// What hangs on it; each row knows its place.
-    std::vector<const row_index::row*> rows;
+    leased_rows rows;
   };
 
   /// Reads what is cold with `image.values`. Where that is null, everything stays in memory.
@@ -69,8 +82,12 @@ public:
   }
   /// False when the lease is not held. Takes over `ttl` unless that is 0.
   bool renew(const lease_record& lease, std::uint64_t stamp, changes& out);
-  /// Erases all that hangs on it. False when it is not held.
-  bool end_lease(lease_id lease, changes& out);
+  /// Erases what hangs on it; in tables where that is more than `at_once` rows, they lapse. False when it is not held.
+  bool end_lease(lease_id lease, changes& out, std::uint32_t at_once = all_at_once);
+  /// Operations that erase up to `most` lapsed rows, and nothing else whenever they are applied.
+  [[nodiscard]] batch sweep(std::size_t most) const;
+  [[nodiscard]] bool has_lapsed_rows() const noexcept { return !ended_.empty(); }
+  [[nodiscard]] std::size_t lapsed_count() const noexcept;
 
   // All that gives a value throws value_lost when it is cold and can't be read.
 
@@ -80,7 +97,7 @@ public:
   /// The same for the table and key of each of `gets`, whose memory is waited for together.
   [[nodiscard]] std::vector<row_result> read(std::span<const operation_view> gets);
   /// Calls `visit(entry) → bool` for the entries with `prefix` and a key > `after` (all when empty), in order,
-  /// until it says false.
+  /// until it says false. Also for lapsed ones: it is the state that changes go on from.
   template <class Visit>
   void scan(table in, std::string_view prefix, std::string_view after, Visit&& visit) const {
     tables_[static_cast<std::size_t>(in)].scan(prefix, after,
@@ -100,6 +117,8 @@ public:
   [[nodiscard]] const held_lease* find_lease(lease_id id) const;
   [[nodiscard]] revision index() const noexcept { return index_; }
   [[nodiscard]] std::size_t entry_count() const noexcept;
+  /// Those that have more than `rows`.
+  [[nodiscard]] table_set tables_beyond(std::size_t rows) const noexcept;
   [[nodiscard]] const store_counters& counters() const noexcept { return counters_; }
   void count_expiry() noexcept { ++counters_.leases_expired; }
   /// Everything as it is now, and as it will be read later where it is cold; shares the rows. Cost: O(entries), some 20
@@ -107,6 +126,11 @@ public:
   [[nodiscard]] slot_image image() const;
 
 private:
+  struct ended_lease {
+    /// Later rows are of the lease that was granted again.
+    revision at = 0;
+    leased_rows rows;
+  };
   struct written {
     op_code code = op_code::ok;
     /// The row as it is now; none when nothing was written.
@@ -130,7 +154,13 @@ private:
   void forget_value(const row_index::row& of);
   /// None when it is neither held nor granted.
   held_lease* hold(lease_id lease, std::span<const lease_record> grants, std::uint64_t stamp, changes& out);
-  static void attach(held_lease& lease, const row_index::row& row);
+  [[nodiscard]] lease_record record_of(lease_id id) const;
+  /// It has changed, or is gone.
+  void note_lease(lease_id id, changes& out) const;
+  [[nodiscard]] bool has_lapsed(const row_index::row& row) const noexcept {
+    const auto ended = ended_.find(row.now.lease());
+    return ended != ended_.end() && row.now.version() <= ended->second.at;
+  }
   void detach(const row_index::row& row, changes& out);
   row_index& rows_of(table in) { return tables_[static_cast<std::size_t>(in)]; }
 
@@ -142,6 +172,8 @@ private:
   std::shared_ptr<const value_reader> values_;
   std::array<row_index, std::size(all_tables) + 1> tables_;
   std::map<lease_id, held_lease> leases_;
+  /// As long as some of their rows are left.
+  std::map<lease_id, ended_lease> ended_;
   store_counters counters_;
 };
 

@@ -225,3 +225,43 @@ TEST_CASE("many reads at once find what each finds alone, whatever their tables"
     CHECK(found[i].found == subject.read(table_of(gets[i]), key_of(gets[i])).found);
   }
 }
+
+TEST_CASE("no operation tells a table in which rows lapse from one in which they go at once") {
+  const auto seed = GENERATE(range(1u, 11u));
+  INFO("seed " << seed);
+  std::mt19937 dice{seed};
+  const std::vector<lease_record> grants{{1, 1s}, {2, 1s}};
+  slot_table subject{{}}, plain{{}};
+  memory_engine disk;
+  batch swept_later;
+  const auto text_of = [](const op_result& result) { return result.found ? result.found->value : "none"; };
+  for (std::uint64_t step = 1; step <= 2000; ++step) {
+    const auto in = dice() % 4 == 0 ? table::paths : table::flows;
+    const auto key = std::to_string(dice() % 30), value = std::to_string(dice() % 3);
+    const lease_id lease = dice() % 3;
+    slot_table::changes work, ignored;
+    if (const auto what = dice() % 40; what < 2) {
+      REQUIRE(subject.end_lease(lease, work, 2) == plain.end_lease(lease, ignored));
+    } else if (what < 4) {
+      for (const auto& op : std::exchange(swept_later, subject.sweep(3)))
+        (void)subject.apply(op, {}, step, work);
+    } else if (what < 6) {
+      subject = slot_table{what == 4 ? subject.image() : *disk.load(0)};
+    } else if (what < 8) {
+      REQUIRE(subject.renew({lease}, step, work) == plain.renew({lease}, step, ignored));
+    } else {
+      const operation choice[] = {put_op{in, key, value, lease}, put_if_absent_op{in, key, value, lease},
+                                  compare_and_set_op{in, key, value, 0, lease}, erase_op{in, key}};
+      REQUIRE(text_of(subject.read(in, key)) == text_of(plain.read(in, key)));
+      REQUIRE(subject.apply(choice[what % 4], grants, step, work).code ==
+              plain.apply(choice[what % 4], grants, step, ignored).code);
+    }
+    const slot_write write{0, subject.index(), work.mutations};
+    REQUIRE(disk.write({&write, 1}, true));
+    REQUIRE(subject.scan({0, in, {}, {}}).entries.size() == plain.scan({0, in, {}, {}}).entries.size());
+    REQUIRE(subject.entry_count() - subject.lapsed_count() == plain.entry_count());
+    const auto image = subject.image();
+    REQUIRE(std::cmp_equal(std::ranges::count_if(image.entries, [&](const auto& row) { return image.has_lapsed(row); }),
+                           subject.lapsed_count()));
+  }
+}

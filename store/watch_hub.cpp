@@ -18,8 +18,10 @@ entry only_table(table of) {
 
 } // namespace
 
-watch_hub::watch_hub(slot_id slot, const slot_options& options, revision floor)
-    : slot_{slot}, options_{options}, floor_{floor} {}
+watch_hub::watch_hub(slot_id slot, const slot_options& options, revision floor) : slot_{slot}, options_{options} {
+  for (auto& each : histories_)
+    each.floor = floor;
+}
 
 publish_action watch_hub::subscribe(const subscribe_event& event, const slot_table& state, revision at,
                                     revision newest) {
@@ -32,14 +34,15 @@ publish_action watch_hub::subscribe(const subscribe_event& event, const slot_tab
   watched.lengths[event.prefix.size()] += watchers.empty();
   watchers.push_back(event.subscription);
   tables_ |= set_of(event.of);
-  const bool resumes = event.from && !is_volatile(event.of) && *event.from >= floor_ && *event.from <= newest;
+  const auto& [changes, bytes, floor] = history_of(event.of);
+  const bool resumes = event.from && !is_volatile(event.of) && *event.from >= floor && *event.from <= newest;
   if (!resumes)
     return snapshot(event.subscription, added, state, at, event.from.has_value());
   publish_action first{{event.subscription}, {}};
-  for (const auto& change : history_)
-    if (change.row.version() > *event.from && change.row.table() == event.of &&
-        change.row.key().starts_with(event.prefix))
-      first.records.push_back(record_of(change));
+  const auto version_of = [](const auto& change) { return change.row.version(); };
+  for (auto missed = std::ranges::upper_bound(changes, *event.from, {}, version_of); missed != changes.end(); ++missed)
+    if (missed->row.key().starts_with(event.prefix))
+      first.records.push_back(record_of(*missed));
   // A replica that lags behind what the watcher has seen will tell it old records again; those it ignores.
   first.records.push_back({watch_record::kind::resumed, slot_, std::max(at, *event.from), only_table(event.of)});
   return first;
@@ -82,7 +85,7 @@ publish_action watch_hub::snapshot(subscription_id id, const subscription& of, c
                                    bool compacted) const {
   publish_action out{{id}, {}};
   if (compacted)
-    out.records.push_back({watch_record::kind::compacted, slot_, floor_, only_table(of.of)});
+    out.records.push_back({watch_record::kind::compacted, slot_, history_of(of.of).floor, only_table(of.of)});
   state.scan(of.of, of.prefix, {}, [&](entry row) {
     const auto version = row.version;
     out.records.push_back({watch_record::kind::snapshot_entry, slot_, version, std::move(row)});
@@ -93,9 +96,8 @@ publish_action watch_hub::snapshot(subscription_id id, const subscription& of, c
 }
 
 std::vector<publish_action> watch_hub::reset(const slot_table& state) {
-  history_.clear();
+  histories_.fill({{}, 0, state.index()});
   history_bytes_ = 0;
-  floor_ = state.index();
   std::vector<publish_action> out;
   for (const auto& [id, of] : subscriptions_)
     if (of.from <= state.index())
@@ -107,9 +109,10 @@ watch_record watch_hub::record_of(const slot_table::row_change& change) const {
   return {change.erased ? watch_record::kind::erase : watch_record::kind::put, slot_, change.row.version(), change.row};
 }
 
-void watch_hub::expect(std::size_t changes, lines_ahead& lines) const noexcept {
-  for (std::size_t i = 0; i < std::min(changes, history_.size()); ++i)
-    lines.add(history_[i].row.line());
+void watch_hub::expect(table of, std::size_t changes, lines_ahead& lines) const noexcept {
+  const auto& kept = history_of(of).changes;
+  for (std::size_t i = 0; i < std::min(changes, kept.size()); ++i)
+    lines.add(kept[i].row.line());
 }
 
 std::vector<publish_action> watch_hub::publish(std::span<slot_table::row_change> changes) {
@@ -138,15 +141,26 @@ std::vector<publish_action> watch_hub::publish(std::span<slot_table::row_change>
 }
 
 void watch_hub::remember(slot_table::row_change change) {
-  if (is_volatile(change.row.table()))
+  const auto of = change.row.table();
+  if (is_volatile(of))
     return;
+  auto& its = histories_[static_cast<std::size_t>(of)];
+  its.bytes += footprint(change);
   history_bytes_ += footprint(change);
-  history_.push_back(std::move(change));
-  while (history_.size() > options_.history_changes || history_bytes_ > options_.history_bytes) {
-    history_bytes_ -= footprint(history_.front());
-    floor_ = history_.front().row.version();
-    history_.pop_front();
-  }
+  its.changes.push_back(std::move(change));
+  if (its.changes.size() > options_.history_changes ||
+      (of == table::flows && its.changes.size() > options_.flow_changes))
+    forget_oldest(its);
+  while (history_bytes_ > options_.history_bytes)
+    forget_oldest(2 * its.bytes > history_bytes_ ? its : *std::ranges::max_element(histories_, {}, &history::bytes));
+}
+
+void watch_hub::forget_oldest(history& of) {
+  const auto& oldest = of.changes.front();
+  of.bytes -= footprint(oldest);
+  history_bytes_ -= footprint(oldest);
+  of.floor = oldest.row.version();
+  of.changes.pop_front();
 }
 
 } // namespace glocal::store

@@ -8,6 +8,7 @@
 #include "store/slot_table.hpp"
 #include "store/table_set.hpp"
 
+#include <array>
 #include <deque>
 #include <map>
 #include <span>
@@ -16,8 +17,12 @@ namespace glocal::store {
 
 /// Bounds of the history a slot keeps for watches that resume. Volatile tables keep none: they resume by snapshot.
 struct slot_options {
-  std::size_t history_changes = 4096;
-  std::size_t history_bytes = std::size_t{1} << 20;
+  /// Of each table.
+  std::size_t history_changes = ~std::size_t{0};
+  /// Of all together; the table that has most gives way.
+  std::size_t history_bytes = std::size_t{256} << 20;
+  /// Of table flows, which no node watches, and which changes a thousand times as often as all others.
+  std::size_t flow_changes = 4096;
 };
 
 class watch_hub {
@@ -30,8 +35,8 @@ public:
   [[nodiscard]] publish_action subscribe(const subscribe_event& event, const slot_table& state, revision at,
                                          revision newest);
   void unsubscribe(subscription_id id);
-  /// So many will be published soon: adds those that they push out of the history.
-  void expect(std::size_t changes, lines_ahead& lines) const noexcept;
+  /// So many of a table will be published soon: adds those that they push out of the history.
+  void expect(table of, std::size_t changes, lines_ahead& lines) const noexcept;
   /// Remembers the changes and gives them to those who watch them. Consecutive ones for the same subscriptions share
   /// one action, and so one message and one frame; an action never mixes volatile and other tables.
   /// @param changes are moved from.
@@ -70,10 +75,17 @@ private:
   std::map<subscription_id, subscription> subscriptions_;
   std::map<table, watched_table> watched_;
   table_set tables_ = 0;
-  std::deque<slot_table::row_change> history_;
+  /// One for each table: what is busy must not cost the watchers of what is quiet their way back.
+  struct history {
+    std::deque<slot_table::row_change> changes;
+    std::size_t bytes = 0;
+    /// Changes up to here are no longer among them.
+    revision floor = 0;
+  };
+  void forget_oldest(history& of);
+  [[nodiscard]] const history& history_of(table of) const noexcept { return histories_[static_cast<std::size_t>(of)]; }
   std::size_t history_bytes_ = 0;
-  /// Changes up to here are no longer in history_.
-  revision floor_;
+  std::array<history, std::size(all_tables) + 1> histories_;
 };
 
 } // namespace glocal::store

@@ -34,7 +34,7 @@ sigset_t block_ending_signals() {
 }
 
 struct arguments {
-  std::string config, node, run_dir = "/run/glocal", certificates, log_level = "info";
+  std::string config, node, run_dir = "/run/glocal", data_dir, certificates, log_level = "info";
   glocal::log_format log_format = glocal::log_format::text;
   std::size_t restarts = 0;
 };
@@ -70,11 +70,11 @@ int run_node(const arguments& given) {
     return host_unfit;
   const auto ending = block_ending_signals();
   std::string failure;
-  auto daemon =
-      glocal::node::daemon::start(*config, given.node, {given.run_dir, given.certificates}, [&](std::string why) {
-        failure = std::move(why);
-        kill(getpid(), SIGUSR1);
-      });
+  auto daemon = glocal::node::daemon::start(*config, given.node, {given.run_dir, given.data_dir, given.certificates},
+                                            [&](std::string why) {
+                                              failure = std::move(why);
+                                              kill(getpid(), SIGUSR1);
+                                            });
   if (!daemon) {
     spdlog::critical("{}", daemon.error());
     return host_unfit;
@@ -95,11 +95,16 @@ int run_node(const arguments& given) {
 int main(int argc, char** argv) {
   glocal::use_large_heaps(argv);
   CLI::App app{"glocald: runs one node of a glocal cluster until SIGTERM.\n\n"
-               "Example:\n  glocald --config figure3.yaml --node dc1 --run-dir /run/glocal"};
+               "Example:\n  glocald --config figure3.yaml --node dc1 --data-dir /srv/glocal"};
   arguments given;
   app.add_option("--config", given.config, "cluster file")->required();
   app.add_option("--node", given.node, "which of its nodes this is")->required();
-  app.add_option("--run-dir", given.run_dir, "directory for the node's socket and data")->capture_default_str();
+  app.add_option("--run-dir", given.run_dir, "directory for the node's socket, and an edge's flows")
+      ->capture_default_str();
+  app.add_option(
+         "--data-dir", given.data_dir,
+         "directory of a store node's data, on a disk; default: --run-dir where that is given, else /var/lib/glocal")
+      ->option_text("DIR");
   app.add_option("--certificates", given.certificates,
                  "directory of ca.crt, NODE.crt and NODE.key; default: as the cluster file says")
       ->option_text("DIR");
@@ -117,6 +122,8 @@ int main(int argc, char** argv) {
   } catch (const CLI::ParseError& wrong) {
     return app.exit(wrong) == 0 ? done : usage;
   }
+  if (given.data_dir.empty())
+    given.data_dir = app.count("--run-dir") > 0 ? given.run_dir : "/var/lib/glocal";
   if (given.restarts == 0)
     return run_node(given);
   glocal::keeper_options keeping;

@@ -1,5 +1,6 @@
 #include "actors/store/client_watches.hpp"
 
+#include "actors/store/frames.hpp"
 #include "actors/store/names.hpp"
 
 #include <algorithm>
@@ -50,6 +51,13 @@ void client_watches::open(const caf::actor& watcher, const messages::watch_open&
 void client_watches::close(caf::actor_id watcher, store::watch_id id) {
   if (const auto at = watches_.find({watcher, id}); at != watches_.end())
     erase(at);
+}
+
+void client_watches::hold(caf::actor_id watcher, store::watch_id id) {
+  if (const auto at = watches_.find({watcher, id}); at != watches_.end())
+    for (const auto& [subscription, each] : at->second->streams)
+      runtime::cast(&self_, transport_, address_of(each.node),
+                    frame(frame_kind::watch_hold, store::watch_cancel{subscription}));
 }
 
 void client_watches::close_all(caf::actor_id watcher) {

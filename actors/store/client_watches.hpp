@@ -40,6 +40,7 @@ public:
 
   void open(const caf::actor& watcher, const store_messages::watch_open& request);
   void close(caf::actor_id watcher, store::watch_id id);
+  void hold(caf::actor_id watcher, store::watch_id id);
   void close_all(caf::actor_id watcher);
   /// Drops everything without telling anybody.
   void forget_all() { watches_.clear(); }

@@ -59,7 +59,7 @@ caf::behavior engine_actor::make_behavior() {
       [this](const messages::erase_slot& gone) { return erase(gone.slot); },
       [this](flush_atom) {
         flush_pending_ = false;
-        flush();
+        confirm_installs();
       },
       [this](runtime::tick_atom) {
         tick_armed_ = false;
@@ -112,20 +112,38 @@ void engine_actor::take_time(double done) const {
 
 void engine_actor::install(const messages::engine_install& request) {
   auto shard = caf::actor_cast<caf::actor>(current_sender());
-  apply(); // what came before it is of the state it replaces
+  forget(request.slot);
   if (!broken_.empty())
     return send(shard, messages::disk_failed{broken_});
-  auto image = request.state->image;
-  image.at = request.state->at;
+  const auto& image = request.state->image;
   if (const auto done = engine_->replace(request.slot, image); !done) {
     send(shard, messages::disk_failed{done.error().message});
     return fail(done.error().message);
   }
-  applied_[request.slot] = {shard, image.at.index, image.index};
-  installed_.emplace_back(std::move(shard), messages::engine_installed{request.slot, request.write, image.at});
+  spdlog::info("slot {} has come as a snapshot of {} rows", request.slot, image.entries.size());
+  installed_.push_back({std::move(shard), {request.slot, request.write, image.at}, image.index});
   // Behind what is already in the mailbox: one flush for all slots that came at once.
   if (!std::exchange(flush_pending_, true))
     send(this, flush_atom_v);
+}
+
+void engine_actor::confirm_installs() {
+  if (const auto done = engine_->flush(); !done)
+    return fail(done.error().message);
+  for (const auto& [shard, installed, revision] : std::exchange(installed_, {})) {
+    send(shard, installed);
+    send(shard, messages::engine_flushed{installed.slot, installed.at.index, revision});
+  }
+  backlog_->calm();
+}
+
+/// What waits of it is of a state that is being replaced. Other slots' changes wait on: written with each of 64
+/// snapshots, they made as many files to merge.
+void engine_actor::forget(store::slot_id slot) {
+  std::erase_if(group_, [&](const auto& write) { return write.slot == slot; });
+  applied_.erase(slot);
+  if (group_.empty())
+    backlog_->remove(std::exchange(group_bytes_, 0));
 }
 
 caf::result<std::uint64_t> engine_actor::end_life(store::slot_id slot) {
@@ -136,8 +154,7 @@ caf::result<std::uint64_t> engine_actor::end_life(store::slot_id slot) {
 }
 
 caf::result<messages::slot_erased> engine_actor::erase(store::slot_id slot) {
-  apply(); // of the slot, too
-  applied_.erase(slot);
+  forget(slot);
   if (const auto done = engine_->replace(slot, {}); !done)
     return caf::make_error(caf::sec::runtime_error, done.error().message);
   return messages::slot_erased{};
@@ -151,8 +168,6 @@ void engine_actor::flush() {
   if (const auto done = engine_->flush(); !done)
     return fail(done.error().message);
   ++flushes_;
-  for (auto& [shard, installed] : std::exchange(installed_, {}))
-    send(shard, installed);
   const auto all = std::exchange(applied_, {});
   std::size_t told = 0;
   for (const auto& [slot, applied] : all) {
@@ -170,7 +185,8 @@ void engine_actor::fail(const std::string& why) {
   note_error(broken_);
   for (const auto& [slot, applied] : std::exchange(applied_, {}))
     send(applied.shard, messages::disk_failed{broken_});
-  installed_.clear();
+  for (const auto& each : std::exchange(installed_, {}))
+    send(each.shard, messages::disk_failed{broken_});
 }
 
 void engine_actor::on_exit() {

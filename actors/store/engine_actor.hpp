@@ -41,6 +41,8 @@ private:
   void install(const store_messages::engine_install& request);
   caf::result<std::uint64_t> end_life(store::slot_id slot);
   caf::result<store_messages::slot_erased> erase(store::slot_id slot);
+  void confirm_installs();
+  void forget(store::slot_id slot);
   void flush();
   void fail(const std::string& why);
   void arm_tick();
@@ -59,7 +61,12 @@ private:
   };
   /// Since the last flush.
   std::map<store::slot_id, applied_slot> applied_;
-  std::vector<std::pair<caf::actor, store_messages::engine_installed>> installed_;
+  struct installed_slot {
+    caf::actor shard;
+    store_messages::engine_installed told;
+    store::revision at = 0;
+  };
+  std::vector<installed_slot> installed_;
   bool flush_pending_ = false, tick_armed_ = false;
   std::string broken_;
   std::uint64_t writes_ = 0, flushes_ = 0;

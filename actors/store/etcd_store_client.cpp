@@ -61,6 +61,7 @@ caf::behavior etcd_store_client::make_behavior() {
         if (const auto at = watches_.find({request.watcher, request.id}); at != watches_.end())
           close(at);
       },
+      [](const messages::watch_hold&) {}, // all watches share one stream
       [this](runtime::tick_atom) {
         store_->tick(clock().now());
         delayed_send(this, tick_period, runtime::tick_atom_v);

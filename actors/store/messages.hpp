@@ -91,6 +91,11 @@ struct watch_close {
   caf::actor_id watcher = 0;
   store::watch_id id = 0;
 };
+/// The watcher has enough for now: after what is on its way nothing comes for store::watch_hold_time.
+struct watch_hold {
+  caf::actor_id watcher = 0;
+  store::watch_id id = 0;
+};
 struct watch_delivery {
   store::watch_id id = 0;
   std::vector<store::watch_event> events;
@@ -136,6 +141,9 @@ struct slot_status {
   store::slot_id slot = 0;
   /// serving: primary, and ready; current: good enough to watch; whole: primary, and all that should hold it do.
   bool serving = false, current = false, whole = false;
+  /// Tables of which it has more than `few_rows`.
+  store::table_set large = 0;
+  static constexpr std::size_t few_rows = 1024;
   std::size_t keys = 0;
 
   bool operator==(const slot_status&) const = default;
@@ -311,6 +319,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::lease)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::leased)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::watch_open)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::watch_close)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::watch_hold)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::watch_delivery)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::hold_slot)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::shard_input)

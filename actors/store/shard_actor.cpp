@@ -113,14 +113,19 @@ void shard_actor::hold(messages::hold_slot& begun) {
   const store::member self{around_.transport.node, begun.incarnation};
   if (slots_.size() <= id)
     slots_.resize(std::size_t{id} + 1);
-  slots_[id] =
-      std::make_unique<held_slot>(store::replica{id, self, begun.options, std::move(begun.recovered), around_.epochs});
+  slots_[id] = std::make_unique<held_slot>(
+      store::replica{id, self, begun.options, std::move(begun.recovered), around_.epochs, around_.turns});
   auto& slot = at(id);
   slot.told.slot = id;
-  slot.keys = slot.replica.table().entry_count();
+  count_rows(slot);
   slot.counted = slot.replica.table().index();
   slot.record = make_record(id);
   take(slot, std::move(begun.placed));
+}
+
+void shard_actor::count_rows(held_slot& slot) {
+  slot.keys = slot.replica.table().entry_count();
+  slot.large = slot.replica.table().tables_beyond(messages::slot_status::few_rows);
 }
 
 void shard_actor::take(held_slot& slot, store::replica_event&& event) {
@@ -247,7 +252,7 @@ void shard_actor::tick(store::timestamp now) {
     or_fail([&] { is_news = slot->replica.tick(now); });
     const auto& table = slot->replica.table();
     if (std::exchange(slot->counted, table.index()) != table.index()) {
-      slot->keys = table.entry_count();
+      count_rows(*slot);
       is_news = true;
     }
     if (is_news)
@@ -504,8 +509,8 @@ void shard_actor::tell(held_slot& slot) {
           return std::ranges::any_of(known->view.members, [&](const auto& who) { return who.node == node; });
         });
   const bool serving = slot.replica.serving();
-  const messages::slot_status now{slot.told.slot, serving, slot.replica.is_current(), serving && slot.is_covered,
-                                  slot.keys};
+  const messages::slot_status now{slot.told.slot, serving,  slot.replica.is_current(), serving && slot.is_covered,
+                                  slot.large,     slot.keys};
   if (now != slot.told)
     output_.statuses.push_back(slot.told = now);
 }
@@ -576,6 +581,7 @@ runtime::state_entries shard_actor::summary_of(const held_slot& slot) const {
           {"keys", std::to_string(replica.table().entry_count())},
           {"cold", std::to_string(replica.table().cold_count())},
           {"leases", std::to_string(replica.table().leases().size())},
+          {"lapsed", std::to_string(replica.table().lapsed_count())},
           {"subscriptions", std::to_string(replica.subscription_count())},
           {"failure", failure_}};
 }

@@ -43,6 +43,7 @@ struct shard_surroundings {
   std::size_t value_bytes = ~std::size_t{0};
   /// Of the node.
   std::shared_ptr<store::epoch_count> epochs;
+  std::shared_ptr<store::catch_up_turns> turns = std::make_shared<store::catch_up_turns>();
 };
 
 class shard_actor final : public runtime::observed_actor {
@@ -70,6 +71,7 @@ private:
     group_gate::primaries primary = 0;
     /// How many entries it has, and at which revision that was so: counted with the ticks.
     std::size_t keys = 0;
+    store::table_set large = 0;
     store::revision counted = 0;
     /// It took something in this turn.
     bool is_dirty = false;
@@ -91,6 +93,7 @@ private:
   };
 
   void hold(store_messages::hold_slot& begun);
+  static void count_rows(held_slot& slot);
   void take(held_slot& slot, store::replica_event&& event);
   void refuse(store::slot_id slot, const store::replica_event& event);
   void fail(const std::string& why);

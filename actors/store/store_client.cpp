@@ -105,6 +105,7 @@ caf::behavior store_client::make_behavior() {
       [this](const messages::watch_open& request) {
         watches_.open(caf::actor_cast<caf::actor>(current_sender()), request);
       },
+      [this](const messages::watch_hold& request) { watches_.hold(request.watcher, request.id); },
       [this](const messages::watch_close& request) { watches_.close(request.watcher, request.id); },
       [this](runtime::wire_cast_atom, const std::string& from, const runtime::wire_message& message) {
         if (static_cast<frame_kind>(message.kind) == frame_kind::watch_events) {

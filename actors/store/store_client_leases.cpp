@@ -35,7 +35,8 @@ caf::response_promise store_client::lease(const messages::lease& request) {
   auto running = std::make_shared<lease_call>();
   running->promise = promise;
   running->asked = request;
-  running->deadline = now() + request.within;
+  running->sent = now();
+  running->deadline = running->sent + request.within;
   running->action = request.action;
   running->ttl = grant ? request.ttl : std::chrono::milliseconds{};
   if (const auto known = leases_.find(request.id); known != leases_.end() && !grant) {
@@ -63,7 +64,6 @@ bool store_client::fresh(store::lease_id lease) const {
 }
 
 void store_client::lease_round(const std::shared_ptr<lease_call>& lease) {
-  lease->sent = now();
   lease->open = lanes_.size();
   for (std::size_t node = 0; node < lanes_.size(); ++node)
     ask(
@@ -102,6 +102,9 @@ void store_client::end_round(const std::shared_ptr<lease_call>& lease) {
 
 void store_client::settle(lease_call& lease) {
   const auto id = lease.asked.id;
+  // Answered too late: it may have ended on the way, and nodes would then have granted it anew, without its rows.
+  lease.ended |=
+      lease.asked.action == store::lease_action::renew && lease.action == store::lease_action::grant && !fresh(id);
   store::lease_reply reply;
   if (lease.ended)
     reply = unexpected{store_error::no_such_lease};

@@ -24,7 +24,7 @@ namespace {
 constexpr std::chrono::minutes load_patience{10};
 
 static_assert(static_cast<std::uint16_t>(frame_kind::batch_request) > runtime::kind_ranges::store &&
-              static_cast<std::uint16_t>(frame_kind::confirm_round) < runtime::kind_ranges::edge);
+              static_cast<std::uint16_t>(frame_kind::watch_hold) < runtime::kind_ranges::edge);
 
 std::shared_ptr<store::epoch_count> make_epoch_count() {
   std::random_device random;
@@ -90,6 +90,7 @@ caf::behavior store_node::make_behavior() {
       },
       [](runtime::peer_up_atom, const std::string&) {},
       [this](runtime::peer_down_atom, const std::string& node, const std::string&) { on_peer_down(node); },
+      [this](runtime::writable_atom, const std::string& client) { on_writable(client); },
       [this](runtime::tick_atom) { on_tick(); },
       [this](replicas_tick_atom) { tick_shards(); },
       [this](flush_atom) {
@@ -102,6 +103,7 @@ caf::behavior store_node::make_behavior() {
 void store_node::tick_shards() {
   for (const auto& shard : shards_)
     send(shard, messages::shard_tick{now()});
+  release_streams();
   delayed_send(this, settings_.tick, replicas_tick_atom_v);
 }
 
@@ -257,13 +259,14 @@ void store_node::on_cast(const std::string& from, const runtime::wire_message& m
     messages::register_changed known{change->slot, {change->expected, std::move(*change->wanted)}};
     return on_register_change(known);
   }
-  if (static_cast<frame_kind>(message.kind) != frame_kind::watch_cancel)
+  const bool only_holds = static_cast<frame_kind>(message.kind) == frame_kind::watch_hold;
+  if (!only_holds && static_cast<frame_kind>(message.kind) != frame_kind::watch_cancel)
     return note_error("a cast of kind " + std::to_string(message.kind) + " from " + from);
   const auto cancel = store::decode_watch_cancel(message.view());
   if (!cancel)
     return note_error("a malformed watch_cancel from " + from);
   if (const auto at = stream_ids_.find({from, cancel->subscription}); at != stream_ids_.end())
-    end_stream(at->second);
+    only_holds ? hold_stream(at->second) : end_stream(at->second);
 }
 
 void store_node::on_replica_messages(const std::string& from, byte_view body) {

@@ -16,6 +16,7 @@
 #include "actors/store/shard_actor.hpp"
 #include "actors/store/slot_meters.hpp"
 #include "actors/store/storage.hpp"
+#include "actors/store/watch_queue.hpp"
 #include "runtime/observed.hpp"
 #include "runtime/transport.hpp"
 #include "store/hash_ring.hpp"
@@ -114,7 +115,19 @@ private:
     std::vector<store::slot_id> slots;
     store::subscription_id subscription = 0;
     std::uint64_t sequence = 0;
-    std::vector<store::watch_record> waiting;
+    watch_queue waiting{};
+    /// Slots that have much of the table: each is asked when what the one before had has left.
+    std::vector<store_messages::slot_event> unasked{};
+  };
+  /// A node that has streams here.
+  struct watcher {
+    std::size_t streams = 0;
+    /// Since its connection was last known to have room.
+    std::size_t sent_bytes = 0;
+    /// Since when it is waited for to have room again.
+    std::optional<store::timestamp> full_since;
+    /// Streams that have something for it, in the order of their turns.
+    store::few_queue<store::subscription_id> ready;
   };
 
   void start(store_messages::loaded_slots& loaded);
@@ -159,7 +172,12 @@ private:
   void tick_shards();
   void walk_on(store::request_id request, walking_scan& scan);
   void end_stream(store::subscription_id id);
+  void hold_stream(store::subscription_id id) { held_[id] = now() + store::watch_hold_time; }
+  void release_streams();
   void flush_streams();
+  void send_records(const std::string& client, watcher& to);
+  void on_writable(const std::string& client);
+  void ask_next_slot();
   /// An event for one slot; those for many are put together.
   void to_slot(store::slot_id slot, store::replica_event event);
   /// What goes to the shards at once, by shard.
@@ -211,11 +229,18 @@ private:
   std::map<store::request_id, walking_scan> scans_;
   std::map<store::request_id, caf::response_promise> snapshots_;
   std::map<store::subscription_id, stream> streams_;
-  /// By client, how many are its.
-  std::map<std::string, std::size_t> stream_counts_;
+  std::map<std::string, watcher> watchers_;
   /// (client, its subscription) → ours.
   std::map<std::pair<std::string, store::subscription_id>, store::subscription_id> stream_ids_;
-  std::set<store::subscription_id> dirty_;
+  /// Of watchers_, those who have been given something since the last flush.
+  std::set<std::string> dirty_;
+  /// Streams whose watchers want nothing until then.
+  std::map<store::subscription_id, store::timestamp> held_;
+  /// Streams with slots that were not asked yet, and the one such slot whose answer is waited for.
+  std::set<store::subscription_id> beginning_;
+  std::optional<std::pair<store::subscription_id, store::slot_id>> asked_;
+  /// When it was asked, and when the next one may be.
+  store::timestamp asked_at_{}, asks_again_{};
   store::lease_book leases_;
   store::store_counters counters_;
 };

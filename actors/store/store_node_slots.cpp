@@ -44,6 +44,12 @@ void store_node::hold(store::slot_id slot, store::recovered_slot recovered) {
   options.min_isr = std::min<std::size_t>(2, std::min(settings_.replicas, settings_.ring->nodes().size()));
   // Backups of one slot do not all try at once, and a node's slots do not either.
   options.take_over_after += std::chrono::milliseconds{hash_text(transport_.node, slot) % 300};
+  // A lease ends in all slots at once: together they erase so many of its rows a tick, which takes some 5 ms.
+  constexpr std::uint32_t swept_by_all = 4096;
+  options.swept_rows = std::max(swept_by_all / settings_.ring->slot_count(), std::uint32_t{16});
+  // Histories have a sixteenth of what values have.
+  const auto share = std::max(storage_.value_bytes / 16 / states_.size(), std::size_t{1} << 20);
+  options.watches.history_bytes = std::min(options.watches.history_bytes, share);
   slots_.insert(std::ranges::lower_bound(slots_, slot), slot);
   auto& state = states_[slot].emplace();
   state.slot = slot;

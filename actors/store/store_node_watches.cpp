@@ -1,7 +1,11 @@
 // Watches of other nodes: streams of what shards publish, and the marks that say how far each is.
+//
+// A client gets records as fast as it takes them and no faster: what its connection has no room for would be lost, and
+// a table that is larger than that room would begin again for ever.
 
 #include "actors/store/frames.hpp"
 #include "actors/store/store_node.hpp"
+#include "runtime/flow_control.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -15,8 +19,12 @@ using store::store_error;
 
 namespace {
 
-/// Watch records are cut into frames of about this size: one value more still fits a frame.
-constexpr std::size_t watch_frame_bytes = std::size_t{256} << 10;
+/// Sent to a client whenever half of its window is free. It leaves room for replication, where that is a store node.
+constexpr std::size_t burst_bytes = runtime::transport_limits{}.window_bytes / 8;
+/// A client that takes nothing for so long loses its streams; it has given them up by then.
+constexpr std::chrono::seconds full_for_too_long{10};
+/// No further slot is asked for its rows while streams that begin have so much to send.
+constexpr std::size_t most_beginning_bytes = std::size_t{128} << 20;
 constexpr std::chrono::seconds tick_period{1};
 
 } // namespace
@@ -38,13 +46,13 @@ store_node::answer store_node::on_watch(const std::string& client, byte_view bod
   // The same one again: its first answer was lost.
   if (stream_ids_.contains(name))
     return reply({});
-  const auto mine = stream_counts_.find(client);
-  if (mine != stream_counts_.end() && mine->second >= settings_.max_streams_per_client)
+  const auto mine = watchers_.find(client);
+  if (mine != watchers_.end() && mine->second.streams >= settings_.max_streams_per_client)
     return refuse(store_error::overloaded);
   const auto id = new_request();
-  streams_.emplace(id, stream{client, decoded->slots, decoded->subscription, 0, {}});
+  auto& opened = streams_[id] = {client, decoded->slots, decoded->subscription};
   stream_ids_.emplace(name, id);
-  ++stream_counts_[client];
+  ++watchers_[client].streams;
   std::map<store::slot_id, store::revision> from;
   for (const auto& point : decoded->resume)
     from[point.slot] = point.at;
@@ -52,55 +60,121 @@ store_node::answer store_node::on_watch(const std::string& client, byte_view bod
     if (settings_.meters)
       settings_.meters->count_watch(slot);
     const auto at = from.find(slot);
-    to_slot(slot, store::subscribe_event{id, decoded->of, decoded->prefix,
-                                         at == from.end() ? std::nullopt : std::optional{at->second}});
+    store::subscribe_event event{id, decoded->of, decoded->prefix,
+                                 at == from.end() ? std::nullopt : std::optional{at->second}};
+    if ((states_[slot]->large & store::set_of(decoded->of)) != 0)
+      opened.unasked.push_back({slot, std::move(event)});
+    else
+      to_slot(slot, std::move(event));
   }
+  if (!opened.unasked.empty())
+    beginning_.insert(id);
+  ask_next_slot();
   arm_tick();
   return reply({});
 }
 
-void store_node::handle(store::slot_id, store::publish_action& action) {
-  for (std::size_t i = 0; i < action.subscriptions.size(); ++i) {
-    const auto at = streams_.find(action.subscriptions[i]);
+/// One at a time, of all streams: a shard does nothing else while it copies a slot's rows.
+void store_node::ask_next_slot() {
+  if (asked_ || beginning_.empty() || now() < asks_again_)
+    return;
+  std::size_t queued = 0;
+  for (const auto id : beginning_) {
+    if (held_.contains(id))
+      continue;
+    auto& each = streams_.at(id);
+    if (queued += each.waiting.bytes(); queued > most_beginning_bytes)
+      return;
+    if (each.waiting.bytes() > watch_queue::frame_bytes)
+      continue;
+    auto& [slot, event] = each.unasked.back();
+    asked_ = {id, slot};
+    asked_at_ = now();
+    to_slot(slot, std::move(event));
+    each.unasked.pop_back();
+    if (each.unasked.empty())
+      beginning_.erase(id);
+    return;
+  }
+}
+
+void store_node::handle(store::slot_id slot, store::publish_action& action) {
+  for (const auto id : action.subscriptions) {
+    const auto at = streams_.find(id);
     if (at == streams_.end())
       continue;
-    auto& waiting = at->second.waiting;
-    if (i + 1 == action.subscriptions.size())
-      std::ranges::move(action.records, std::back_inserter(waiting));
-    else
-      waiting.insert(waiting.end(), action.records.begin(), action.records.end());
-    dirty_.insert(at->first);
+    auto& each = at->second;
+    if (asked_ == std::pair{id, slot}) {
+      asked_.reset();
+      // Most of the time is for those who write: one slot after the other left them 9,000 of 20,000 writes a second.
+      const auto rest = std::min<store::timestamp::duration>(4 * (now() - asked_at_), tick_period);
+      if (action.records.size() > store_messages::slot_status::few_rows) {
+        asks_again_ = now() + rest;
+        delayed_send(this, rest + std::chrono::milliseconds{1}, flush_atom_v);
+      }
+    }
+    if (each.waiting.empty()) {
+      watchers_.at(each.client).ready.push_back(id);
+      dirty_.insert(each.client);
+    }
+    each.waiting.add(id == action.subscriptions.back() ? std::exchange(action.records, {}) : action.records);
+    if (each.waiting.overflows())
+      end_stream(id);
   }
   // Behind what other shards have already sent: that makes one frame of it.
-  if (!dirty_.empty() && !std::exchange(flush_pending_, true))
+  if (!std::exchange(flush_pending_, true))
     send(this, flush_atom_v);
 }
 
 void store_node::flush_streams() {
   flush_pending_ = false;
-  for (const auto id : std::exchange(dirty_, {})) {
+  for (const auto& client : std::exchange(dirty_, {}))
+    if (const auto to = watchers_.find(client); to != watchers_.end())
+      send_records(client, to->second);
+  ask_next_slot();
+}
+
+/// A frame of each stream in turn.
+void store_node::send_records(const std::string& client, watcher& to) {
+  while (!to.ready.empty() && !to.full_since) {
+    const auto id = to.ready.front();
+    to.ready.pop_front();
     const auto at = streams_.find(id);
-    if (at == streams_.end())
+    if (at == streams_.end() || at->second.waiting.empty() || held_.contains(id))
       continue;
     auto& each = at->second;
-    store::watch_events events{each.subscription, 0, {}};
-    std::size_t size = 0;
-    const auto send_frame = [&] {
-      events.sequence = ++each.sequence;
-      runtime::cast(this, transport_, {each.client, std::string{store_client_name}},
-                    frame(frame_kind::watch_events, events));
-      events.records.clear();
-      size = 0;
-    };
-    for (auto& record : std::exchange(each.waiting, {})) {
-      // 128: what Cap'n Proto adds to a record.
-      size += payload_bytes(record.entry) + 128;
-      events.records.push_back(std::move(record));
-      if (size >= watch_frame_bytes)
-        send_frame();
+    auto events = frame(frame_kind::watch_events,
+                        store::watch_events{each.subscription, ++each.sequence, each.waiting.take_frame()});
+    to.sent_bytes += runtime::flow_cost(events.view().size());
+    runtime::cast(this, transport_, {client, std::string{store_client_name}}, std::move(events));
+    if (!each.waiting.empty())
+      to.ready.push_back(id);
+    if (to.sent_bytes >= burst_bytes) {
+      to.full_since = now();
+      runtime::when_writable(this, transport_, client);
     }
-    if (!events.records.empty())
-      send_frame();
+  }
+}
+
+void store_node::release_streams() {
+  const auto released = std::erase_if(held_, [this](const auto& held) {
+    if (held.second > now())
+      return false;
+    const auto& client = streams_.at(held.first).client;
+    watchers_.at(client).ready.push_back(held.first);
+    dirty_.insert(client);
+    return true;
+  });
+  if (released > 0)
+    flush_streams();
+}
+
+void store_node::on_writable(const std::string& client) {
+  if (const auto to = watchers_.find(client); to != watchers_.end()) {
+    to->second.sent_bytes = 0;
+    to->second.full_since.reset();
+    dirty_.insert(client);
+    flush_streams();
   }
 }
 
@@ -109,10 +183,13 @@ void store_node::end_stream(store::subscription_id id) {
   for (const auto slot : at->second.slots)
     to_slot(slot, store::unsubscribe_event{id});
   stream_ids_.erase({at->second.client, at->second.subscription});
-  if (const auto mine = stream_counts_.find(at->second.client); --mine->second == 0)
-    stream_counts_.erase(mine);
+  if (const auto mine = watchers_.find(at->second.client); --mine->second.streams == 0)
+    watchers_.erase(mine);
   streams_.erase(at);
-  dirty_.erase(id);
+  held_.erase(id);
+  beginning_.erase(id);
+  if (asked_ && asked_->first == id)
+    asked_.reset();
 }
 
 void store_node::on_tick() {
@@ -121,7 +198,8 @@ void store_node::on_tick() {
   // goes to another node.
   std::vector<store::subscription_id> stale;
   for (const auto& [id, each] : streams_)
-    if (std::ranges::any_of(each.slots, [this](auto slot) { return !holds(slot) || !states_[slot]->current; }))
+    if (std::ranges::any_of(each.slots, [this](auto slot) { return !holds(slot) || !states_[slot]->current; }) ||
+        now() - watchers_.at(each.client).full_since.value_or(now()) > full_for_too_long)
       stale.push_back(id);
   std::set<std::string> clients;
   for (const auto id : stale) {

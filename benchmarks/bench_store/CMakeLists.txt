@@ -1,4 +1,4 @@
-add_executable(bench_store bench_store.cpp rivals.cpp store_load.cpp)
+add_executable(bench_store bench_store.cpp load.cpp rivals.cpp store_load.cpp upkeep.cpp)
 target_link_libraries(bench_store PRIVATE glocal_store_processes glocal_process glocal_child_process PkgConfig::HTTPLIB CLI11::CLI11
                                           nlohmann_json::nlohmann_json glocal_flags)
 target_precompile_headers(bench_store REUSE_FROM glocal_caf_pch)
@@ -8,3 +8,7 @@ add_test(NAME bench_store_smoke
          COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/benchmarks/prints_json.py
                  $<TARGET_FILE:bench_store> --smoke --clients 8 --fail-over 1 --json)
 set_tests_properties(bench_store_smoke PROPERTIES LABELS bench TIMEOUT 120)
+
+# Each chore has to end, with all rows there. A slot is larger than a connection's window, and than the log that is kept.
+add_test(NAME store_upkeep COMMAND bench_store --upkeep 300000 --slots 8 --nodes 4 --rate 5000 --keys 1000 --reserve 0)
+set_tests_properties(store_upkeep PROPERTIES LABELS system TIMEOUT 400 RUN_SERIAL TRUE)

@@ -4,6 +4,7 @@
 #include "base/log.hpp"
 #include "benchmarks/bench_store/rivals.hpp"
 #include "benchmarks/bench_store/store_load.hpp"
+#include "benchmarks/bench_store/upkeep.hpp"
 #include "node/process_heap.hpp"
 #include "tests/etcd/etcd_cluster.hpp"
 
@@ -28,10 +29,10 @@ using nlohmann::json;
 struct arguments {
   load_plan plan;
   double seconds = 10;
-  std::size_t fail_overs = 0, slots = 64, reserve_mib = 1024;
+  std::size_t fail_overs = 0, upkeep_rows = 0, nodes = 3, slots = 64, reserve_mib = 1024;
   bool as_json = false, smoke = false, with_leader = false;
   std::string program;
-  std::vector<std::string> only{"glocal", "etcd", "redis"};
+  std::vector<std::string> only{"glocal", "etcd", "redis"}, chores = chore_names();
 };
 
 bool wants(const arguments& given, const std::string& name) {
@@ -104,7 +105,37 @@ void print_table(const json& rows) {
                   row["lost"].get<unsigned long long>());
 }
 
+/// A table's rows are printed as they come: each may take a minute.
+void run_upkeep(const arguments& given, json& rows) {
+  const test::etcd_cluster etcd;
+  test::store_processes cluster{{.program = given.program,
+                                 .nodes = given.nodes,
+                                 .slots = given.slots,
+                                 .etcd = etcd.endpoints(),
+                                 .reserve_mib = given.reserve_mib}};
+  cluster.await_whole(60s);
+  auto load = given.plan;
+  load.op = operation::put; // the state keeps its size
+  if (!given.as_json)
+    std::printf("%-10s %8s %10s   meanwhile: %8s %8s %8s %8s %8s\n", "", "seconds", "takeovers", "puts/s", "p50 ms",
+                "p99 ms", "max ms", "failed");
+  keep_up(cluster, given.upkeep_rows, load, given.chores, [&](const chore_result& done) {
+    const auto& others = done.others;
+    rows.push_back(row_of(others));
+    rows.back().update(
+        {{"row", "upkeep"}, {"chore", done.name}, {"seconds", done.seconds}, {"takeovers", done.takeovers}});
+    if (given.as_json)
+      return;
+    std::printf("%-10s %8.1f %10zu %21.0f %8.1f %8.1f %8.0f %8llu\n", done.name.c_str(), done.seconds, done.takeovers,
+                others.ops_per_s, others.p50_us / 1e3, others.p99_us / 1e3, others.max_us / 1e3,
+                static_cast<unsigned long long>(others.failures));
+    std::fflush(stdout);
+  });
+}
+
 void run(const arguments& given, json& rows) {
+  if (given.upkeep_rows > 0)
+    return run_upkeep(given, rows);
   load_result ours;
   if (wants(given, "glocal")) {
     test::store_processes cluster{{.program = given.program, .slots = given.slots, .reserve_mib = given.reserve_mib}};
@@ -151,7 +182,8 @@ int main(int argc, char** argv) {
   CLI::App app{"Three store nodes as processes, each write synced by all three; three etcds and one Redis that syncs "
                "each write, under the same load in the same run.\n"
                "Examples:\n  bench_store --op put_if_absent --clients 1024 --seconds 10 --json\n"
-               "  bench_store --op get --only glocal\n  bench_store --only none --fail-over 5 --clients 64"};
+               "  bench_store --op get --only glocal\n  bench_store --only none --fail-over 5 --clients 64\n"
+               "  bench_store --upkeep 4000000 --rate 20000 --chores restart,wipe"};
   arguments given;
   std::error_code failure;
   given.program = (std::filesystem::read_symlink("/proc/self/exe", failure).parent_path() / "../../tools/glocald")
@@ -185,6 +217,17 @@ int main(int argc, char** argv) {
       ->capture_default_str();
   app.add_flag("--with-etcd-leader", given.with_leader,
                "Kill the leader of the etcd that has the register together with each primary");
+  auto* upkeep = app.add_option(
+      "--upkeep", given.upkeep_rows,
+      "Instead: a store of so many flows is scanned, watched, loses nodes and gets them back, all under puts");
+  app.add_option("--chores", given.chores, "Of the upkeep")
+      ->delimiter(',')
+      ->check(CLI::IsMember(chore_names()))
+      ->needs(upkeep);
+  app.add_option("--nodes", given.nodes, "Of the upkeep; one is drained where there are more than three")
+      ->capture_default_str()
+      ->check(CLI::Range(3, 9))
+      ->needs(upkeep);
   app.add_option("--only", given.only, "Of glocal, etcd, redis; none for fail-overs alone")->delimiter(',');
   app.add_option("--glocald", given.program, "The node's program")->capture_default_str();
   app.add_flag("--json", given.as_json, "Print JSON instead of a table");
@@ -207,7 +250,7 @@ int main(int argc, char** argv) {
   }
   if (given.as_json)
     std::cout << json{{"clients", given.plan.clients}, {"batch", given.plan.batch}, {"rows", rows}}.dump(2) << '\n';
-  else
+  else if (given.upkeep_rows == 0)
     print_table(rows);
   return 0;
 }

@@ -37,5 +37,7 @@ struct load_result {
 
 /// Key number `n`, 16 characters that are also the base64 of something: etcd takes it as it is.
 [[nodiscard]] std::string key_of(std::uint64_t n);
+/// Another one for each `n`, as to put what is there already changes no row. It compresses to a half, like db_bench's.
+[[nodiscard]] std::string value_of(std::uint64_t n, std::size_t bytes);
 
 } // namespace glocal::bench

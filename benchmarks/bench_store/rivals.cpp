@@ -66,13 +66,6 @@ std::string output_of(const std::string& command) {
 
 } // namespace
 
-std::string key_of(std::uint64_t n) {
-  std::string out(16, '0');
-  for (auto at = out.rbegin(); n != 0 && at != out.rend(); n /= 10)
-    *at++ = static_cast<char>('0' + n % 10);
-  return out;
-}
-
 load_result run_etcd(const load_plan& plan) {
   load_result out;
   out.name = "etcd";

@@ -42,13 +42,15 @@ public:
     std::uint64_t first_key = 0;
     clock::duration longest_gap{};
     clock::time_point began{};
+    /// Before its time.
+    std::atomic<bool> is_over{false};
     std::promise<void> done;
   };
 
   loader(caf::actor_config& config, caf::actor client, const load_plan& plan, std::shared_ptr<shared> out, bool keep)
       : runtime::observed_actor{config, "load", "load"}, plan_{plan},
         store_{*this, std::move(client), {.deadline = deadline}}, out_{std::move(out)}, keep_{keep},
-        value_(plan.value_bytes, 'v'), last_(plan.clients) {}
+        last_(plan.clients) {}
 
   caf::behavior make_behavior() override {
     out_->first_key = fresh_key;
@@ -70,6 +72,8 @@ private:
       pace();
   }
 
+  [[nodiscard]] bool is_over(clock::time_point now) const { return now >= until_ || out_->is_over; }
+
   /// Begins what has been due since the last time.
   void pace() {
     const auto now = clock::now();
@@ -79,7 +83,7 @@ private:
       idle_.pop_back();
       begin(client, due_);
     }
-    if (now < until_)
+    if (!is_over(now))
       delayed_send(this, 1ms, runtime::tick_atom_v);
     else if (under_way_ == 0)
       quit();
@@ -99,7 +103,7 @@ private:
   }
 
   void go_on(std::size_t client, clock::time_point now) {
-    if (now >= until_) {
+    if (is_over(now)) {
       if (under_way_ == 0)
         quit();
     } else if (plan_.rate > 0) {
@@ -116,9 +120,11 @@ private:
     for (std::uint64_t n = first; n < first + plan_.batch; ++n)
       switch (plan_.op) {
       case operation::put_if_absent:
-        operations.push_back(store::put_if_absent_op{table::flows, key_of(n), value_, 0});
+        operations.push_back(store::put_if_absent_op{table::flows, key_of(n), value_of(n, plan_.value_bytes), 0});
         break;
-      case operation::put: operations.push_back(store::put_op{table::paths, key_of(n % plan_.keys), value_, 0}); break;
+      case operation::put:
+        operations.push_back(store::put_op{table::paths, key_of(n % plan_.keys), value_of(n, plan_.value_bytes), 0});
+        break;
       case operation::get: operations.push_back(store::get_op{table::paths, key_of(n % plan_.keys)}); break;
       case operation::watch: {
         const std::int64_t sent = clock::now().time_since_epoch().count();
@@ -160,7 +166,6 @@ private:
   actors::actor_store store_;
   const std::shared_ptr<shared> out_;
   const bool keep_;
-  const std::string value_;
   std::vector<clock::time_point> last_;
   clock::time_point until_{};
   std::size_t under_way_ = 0;
@@ -173,10 +178,10 @@ class sweeper final : public runtime::observed_actor {
 public:
   static constexpr std::size_t window = 16, batch = 256;
 
-  sweeper(caf::actor_config& config, caf::actor client, std::vector<store::operation> operations,
-          std::promise<std::uint64_t>& misses)
+  sweeper(caf::actor_config& config, caf::actor client, std::size_t count,
+          std::function<store::operation(std::size_t)> make, std::promise<std::uint64_t>& misses)
       : runtime::observed_actor{config, "sweep", "sweep"}, store_{*this, std::move(client), {.deadline = deadline}},
-        operations_{std::move(operations)}, misses_{misses} {}
+        count_{count}, make_{std::move(make)}, misses_{misses} {}
 
   caf::behavior make_behavior() override {
     for (std::size_t i = 0; i < window; ++i)
@@ -186,7 +191,7 @@ public:
 
 private:
   void go_on() {
-    if (next_ == operations_.size()) {
+    if (next_ == count_) {
       if (under_way_ == 0 && !std::exchange(ended_, true)) {
         misses_.set_value(missing_);
         quit();
@@ -194,8 +199,8 @@ private:
       return;
     }
     store::batch part;
-    while (next_ < operations_.size() && part.size() < batch)
-      part.push_back(std::move(operations_[next_++]));
+    while (next_ < count_ && part.size() < batch)
+      part.push_back(make_(next_++));
     ++under_way_;
     store_.execute(std::move(part), [this, count = part.size()](const auto& results) {
       --under_way_;
@@ -209,30 +214,65 @@ private:
   }
 
   actors::actor_store store_;
-  std::vector<store::operation> operations_;
+  const std::size_t count_;
+  const std::function<store::operation(std::size_t)> make_;
   std::promise<std::uint64_t>& misses_;
   std::size_t next_ = 0, under_way_ = 0;
   std::uint64_t missing_ = 0;
   bool ended_ = false;
 };
 
-std::uint64_t sweep(test::store_processes& cluster, std::vector<store::operation> operations) {
-  std::promise<std::uint64_t> misses;
-  auto answer = misses.get_future();
-  cluster.system().spawn<sweeper>(cluster.client(), std::move(operations), misses);
-  return answer.get();
+/// Of a load that has just ended.
+load_result result_of(const loader::shared& load) {
+  const std::chrono::duration<double> took = clock::now() - load.began;
+  load_result out;
+  out.name = "glocal";
+  out.operations = load.operations;
+  out.failures = load.failures;
+  out.ops_per_s = static_cast<double>(out.operations) / took.count();
+  const auto at = [&](double quantile) { return static_cast<double>(load.latency.quantile(quantile)) / 1e3; };
+  out.p50_us = at(0.5);
+  out.p99_us = at(0.99);
+  out.p999_us = at(0.999);
+  out.max_us = static_cast<double>(load.latency.max()) / 1e3;
+  return out;
 }
 
 } // namespace
 
+std::uint64_t sweep(test::store_processes& cluster, std::size_t count,
+                    std::function<store::operation(std::size_t)> make) {
+  std::promise<std::uint64_t> misses;
+  auto answer = misses.get_future();
+  cluster.system().spawn<sweeper>(cluster.client(), count, std::move(make), misses);
+  return answer.get();
+}
+
+void load_keys(test::store_processes& cluster, const load_plan& plan) {
+  if (plan.op == operation::put_if_absent)
+    return;
+  const auto missed = sweep(cluster, plan.keys, [&](std::size_t n) {
+    return store::put_op{table::paths, key_of(n), value_of(n, plan.value_bytes), 0};
+  });
+  if (missed > 0)
+    throw std::runtime_error{std::to_string(missed) + " keys could not be loaded"};
+}
+
+load_result run_during(test::store_processes& cluster, load_plan plan, const std::function<void()>& chore) {
+  plan.time = 24h;
+  const auto shared = std::make_shared<loader::shared>();
+  auto done = shared->done.get_future();
+  cluster.system().spawn<loader>(cluster.client(), plan, shared, false);
+  auto outcome = std::async(std::launch::deferred, chore); // the load has to end also when it throws
+  outcome.wait();
+  shared->is_over = true;
+  done.wait();
+  outcome.get();
+  return result_of(*shared);
+}
+
 load_result run_store(test::store_processes& cluster, const load_plan& plan) {
-  if (plan.op != operation::put_if_absent) {
-    std::vector<store::operation> keys;
-    for (std::size_t i = 0; i < plan.keys; ++i)
-      keys.push_back(store::put_op{table::paths, key_of(i), std::string(plan.value_bytes, 'v'), 0});
-    if (const auto missed = sweep(cluster, std::move(keys)); missed > 0)
-      throw std::runtime_error{std::to_string(missed) + " keys could not be loaded"};
-  }
+  load_keys(cluster, plan);
   std::vector<std::pair<std::string, pid_t>> processes{{"client", ::getpid()}};
   for (std::size_t i = 0; i < cluster.size(); ++i)
     processes.emplace_back("s" + std::to_string(i + 1), cluster.at(i).pid());
@@ -243,19 +283,8 @@ load_result run_store(test::store_processes& cluster, const load_plan& plan) {
   auto done = shared->done.get_future();
   cluster.system().spawn<loader>(cluster.client(), plan, shared, false);
   done.wait();
-  const std::chrono::duration<double> took = clock::now() - shared->began;
-
-  load_result out;
-  out.name = "glocal";
-  out.operations = shared->operations;
-  out.failures = shared->failures;
+  auto out = result_of(*shared);
   const auto operations = static_cast<double>(out.operations);
-  out.ops_per_s = operations / took.count();
-  const auto at = [&](double quantile) { return static_cast<double>(shared->latency.quantile(quantile)) / 1e3; };
-  out.p50_us = at(0.5);
-  out.p99_us = at(0.99);
-  out.p999_us = at(0.999);
-  out.max_us = static_cast<double>(shared->latency.max()) / 1e3;
   for (std::size_t i = 0; i < processes.size(); ++i)
     out.cpu_us_per_op.emplace_back(processes[i].first, (cpu_seconds(processes[i].second) - cpu[i]) * 1e6 / operations);
   return out;
@@ -282,7 +311,7 @@ fail_over_result fail_over(test::store_processes& cluster, const load_plan& plan
     if (shared->acknowledged[i])
       reads.push_back(store::get_op{table::flows, key_of(shared->first_key + i)});
   out.acknowledged = reads.size();
-  out.lost = sweep(cluster, std::move(reads));
+  out.lost = sweep(cluster, reads.size(), [&](std::size_t n) { return reads[n]; });
   cluster.start(victim);
   cluster.await_whole(120s);
   return out;

@@ -8,6 +8,14 @@
 
 namespace glocal::bench {
 
+/// Does `count` operations as fast as they go, and says how many of them were not ok.
+[[nodiscard]] std::uint64_t sweep(test::store_processes& cluster, std::size_t count,
+                                  std::function<store::operation(std::size_t)> make);
+/// Those that `plan` wants there.
+void load_keys(test::store_processes& cluster, const load_plan& plan);
+/// Does `plan` for as long as `chore` takes.
+[[nodiscard]] load_result run_during(test::store_processes& cluster, load_plan plan,
+                                     const std::function<void()>& chore);
 /// Loads the keys that `plan` wants there, then does it.
 [[nodiscard]] load_result run_store(test::store_processes& cluster, const load_plan& plan);
 

@@ -18,6 +18,7 @@
 #include "node/credentials.hpp"
 #include "node/daemon/api.hpp"
 #include "node/daemon/catalogue_api.hpp"
+#include "node/daemon/data_directory.hpp"
 #include "node/daemon/http_api.hpp"
 #include "node/daemon/instance_api.hpp"
 #include "node/daemon/lisp_api.hpp"
@@ -292,8 +293,10 @@ std::size_t daemon::parts::store_memory_bytes() const {
 }
 
 expected<void, std::string> daemon::parts::open_engine() {
+  if (auto prepared = prepare_data_directory(options.data_dir, options.run_dir, self.name); !prepared)
+    return prepared;
   const store::engine_identity identity{config.name, static_cast<store::slot_id>(config.store.slots)};
-  auto opened = store::open_rocksdb(options.run_dir / (self.name + ".store"), identity, store_memory_bytes() / 8);
+  auto opened = store::open_rocksdb(options.data_dir / (self.name + ".store"), identity, store_memory_bytes() / 8);
   if (!opened)
     return unexpected{opened.error().message};
   engine = std::move(*opened);
@@ -304,8 +307,8 @@ expected<void, std::string> daemon::parts::open_engine() {
 /// A register that begins empty beside slots that do not would make a primary of who has nothing: what the first start
 /// chose, stays.
 expected<void, std::string> daemon::parts::open_register() {
-  const auto embedded = options.run_dir / (self.name + ".store-register");
-  const auto elsewhere = options.run_dir / (self.name + ".store-register-in-etcd");
+  const auto embedded = options.data_dir / (self.name + ".store-register");
+  const auto elsewhere = options.data_dir / (self.name + ".store-register-in-etcd");
   const bool wants_etcd = config.store.where != store_register::embedded;
   const auto& other = wants_etcd ? embedded : elsewhere;
   std::error_code failure;
@@ -467,7 +470,7 @@ std::vector<runtime::child_spec> daemon::parts::node_children() {
       storage.slot_count = ring->slot_count();
       storage.value_bytes = store_memory_bytes();
       storage.log.has_spares_at_once = config.store.reserve_mib > 0;
-      storage.open_log = [directory = options.run_dir / (self.name + ".store-log")] {
+      storage.open_log = [directory = options.data_dir / (self.name + ".store-log")] {
         return store::open_log_directory(directory);
       };
       return parent.spawn<actors::store_node>(settings, transport, storage);

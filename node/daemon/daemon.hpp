@@ -24,8 +24,10 @@
 namespace glocal::node {
 
 struct daemon_options {
-  /// For the socket (NAME.sock), the store's data and the records of what the VNF driver made.
+  /// For the socket (NAME.sock), an edge's flows and the records of what the VNF driver made.
   std::filesystem::path run_dir;
+  /// For the store; it may be the same.
+  std::filesystem::path data_dir;
   /// In place of the cluster file's `security.certificates`; empty: that.
   std::filesystem::path certificates = {};
 };

@@ -28,11 +28,18 @@ bool event_stream::push(std::string_view text) {
   if (phase_ != phase::open)
     return false;
   const bool fits = queue_.size() - sent_ + text.size() <= owner_.limits_.max_queued_bytes;
+  if (2 * sent_ > queue_.size()) // a client that is always a little behind never empties it
+    queue_.erase(0, std::exchange(sent_, 0));
   queue_ += fits ? text : too_slow;
   if (!fits)
     phase_ = phase::ending;
   owner_.wake();
   return fits;
+}
+
+bool event_stream::has_enough() {
+  const std::lock_guard lock{mutex_};
+  return queue_.size() - sent_ > owner_.limits_.max_queued_bytes / 8;
 }
 
 void event_stream::end(std::string_view last_words) {

@@ -37,6 +37,8 @@ public:
   void on_end(std::function<void()> then) { ended_ = std::move(then); }
   /// Sends `text`, whole events. False when the stream is over, or is by now: the client was too slow.
   bool push(std::string_view text);
+  /// Whoever can should wait with the next push. Far from too slow: what is on its way to it still fits.
+  [[nodiscard]] bool has_enough();
   /// Sends what is queued, and `last_words`, and ends.
   void end(std::string_view last_words = {});
 
@@ -58,8 +60,8 @@ class event_streams {
 public:
   struct limits {
     std::size_t max_streams = 256;
-    /// The rows a watch begins with come at once; 8 MiB are 40,000 of 200 B.
-    std::size_t max_queued_bytes = std::size_t{8} << 20;
+    /// Each store node may have 2.5 MiB on their way when a watch asks for no more.
+    std::size_t max_queued_bytes = std::size_t{32} << 20;
     std::chrono::milliseconds heartbeat{10'000}, write_patience{30'000};
   };
 

@@ -3,6 +3,7 @@
 #include "base/base64.hpp"
 #include "base/escape.hpp"
 #include "node/daemon/object_writer.hpp"
+#include "node/daemon/varint.hpp"
 #include "store/slots.hpp"
 
 #include <nlohmann/json.hpp>
@@ -256,26 +257,6 @@ meaning meaning_of(std::string_view verb, store::op_code code) {
   return {200, "ok", ""};
 }
 
-void put_varint(std::string& to, std::uint64_t value) {
-  for (; value >= 0x80; value >>= 7)
-    to += static_cast<char>(value | 0x80);
-  to += static_cast<char>(value);
-}
-
-std::optional<std::uint64_t> take_varint(std::string_view& from) {
-  std::uint64_t out = 0;
-  for (unsigned shift = 0; shift < 64 && !from.empty(); shift += 7) {
-    const auto byte = static_cast<unsigned char>(from.front());
-    from.remove_prefix(1);
-    if (shift == 63 && byte > 1)
-      return std::nullopt;
-    out |= std::uint64_t{byte & 0x7fu} << shift;
-    if (byte < 0x80)
-      return out;
-  }
-  return std::nullopt;
-}
-
 std::vector<store::slot_revision> parse_token(std::string_view token, const store_watch& watch,
                                               store::slot_id slot_count) {
   constexpr auto wrong = "'from' is not what a watch of the same keys in this cluster gave as its last id";
@@ -507,6 +488,9 @@ api_answer answer_of(const store::scan_page& page, byte_form form) {
 
 api_answer answer_of(store::slot_id slot, const store::snapshot& state) {
   api_answer out{200, {}, "application/x-ndjson"};
+  auto leases = state.image.leases;
+  std::erase_if(leases, [](const auto& lease) { return lease.ttl.count() == 0; }); // these have ended
+  const auto is_there = [&](const store::shared_entry& row) { return !state.image.has_lapsed(row); };
   const auto line = [&](const auto& write) {
     {
       object_writer to{out.body};
@@ -519,16 +503,17 @@ api_answer answer_of(store::slot_id slot, const store::snapshot& state) {
     to.add("revision", state.image.index);
     to.add("epoch", state.at.epoch);
     to.add("index", state.at.index);
-    to.add("leases", std::uint64_t{state.image.leases.size()});
-    to.add("entries", std::uint64_t{state.image.entries.size()});
+    to.add("leases", std::uint64_t{leases.size()});
+    to.add("entries", static_cast<std::uint64_t>(std::ranges::count_if(state.image.entries, is_there)));
   });
-  for (const auto& lease : state.image.leases)
+  for (const auto& lease : leases)
     line([&](object_writer& to) {
       to.add("lease", lease_text(lease.id));
       to.add("ttl_ms", static_cast<std::uint64_t>(lease.ttl.count()));
     });
   for (std::size_t place = 0; place < state.image.entries.size(); ++place)
-    line([&](object_writer& to) { add_entry(to, state.image.row(place), byte_form::base64); });
+    if (is_there(state.image.entries[place]))
+      line([&](object_writer& to) { add_entry(to, state.image.row(place), byte_form::base64); });
   return out;
 }
 

@@ -36,6 +36,7 @@ caf::behavior store_watches::make_behavior() {
         if (at != watches_.end())
           end(at->first);
       },
+      [this](const messages::watch_hold& again) { pace(again.id); },
       [this](runtime::tick_atom) { on_tick(); },
   };
 }
@@ -115,7 +116,22 @@ void store_watches::deliver(store::watch_id id, const std::vector<store::watch_e
   if (!text.empty() && !watch.stream->push(text)) {
     ++too_slow_;
     end(id);
+  } else if (!watch.is_held) {
+    pace(id);
   }
+}
+
+/// Else a table that is larger than the stream's queue would begin again for ever.
+void store_watches::pace(store::watch_id id) {
+  const auto at = watches_.find(id);
+  if (at == watches_.end())
+    return;
+  at->second.is_held = at->second.stream->has_enough();
+  if (!at->second.is_held)
+    return;
+  const messages::watch_hold hold{this->id(), id};
+  send(client_, hold);
+  delayed_send(this, store::watch_hold_time / 2, hold);
 }
 
 void store_watches::end(store::watch_id id) {

@@ -50,11 +50,14 @@ private:
     std::map<store::slot_id, store::revision> positions;
     /// Rows come in that order; and the client has not been given the newest position.
     bool ordered = false, moved = false;
+    /// Its client has not read enough yet, and is looked after.
+    bool is_held = false;
   };
 
   void start(start_watch& request);
   void deliver(store::watch_id id, const std::vector<store::watch_event>& events);
   [[nodiscard]] std::string token_of(const watch& of) const;
+  void pace(store::watch_id id);
   void end(store::watch_id id);
   void on_tick();
   void arm_tick();

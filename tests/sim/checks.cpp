@@ -15,7 +15,7 @@ std::string name(const store::log_position& at) {
 }
 
 std::uint64_t hash_of(const store::slot_table& state) {
-  std::uint64_t out = state.index();
+  std::uint64_t out = state.index() * 31 + state.lapsed_count();
   for (const auto of : store::all_tables)
     state.scan(of, {}, {}, [&](const store::entry& row) {
       out = hash_text(row.key, out);

@@ -260,10 +260,13 @@ void owner::run() {
 
 void owner::put() {
   const auto sent = clock();
-  const auto key = "lease-" + std::to_string(number_);
-  const store::batch_event event{0,
-                                 {store::put_op{store::table::instances, key, std::to_string(sent.count()), number_}},
-                                 {{number_, lease_ttl, {}}}};
+  // One row, which goes with its lease, or several, which lapse.
+  store::batch rows;
+  for (auto left = 1 + reach_.world.rolls.below(8); left > 0; --left)
+    rows.push_back(store::put_op{store::table::instances,
+                                 "lease-" + std::to_string(number_) + '-' + std::to_string(left),
+                                 std::to_string(sent.count()), number_});
+  const store::batch_event event{0, std::move(rows), {{number_, lease_ttl, {}}}};
   reach_.ask(first_client + number_, target_, event, duration{400'000}, [this, sent](const answer& got) {
     if (std::holds_alternative<results>(got))
       holds_until(sent);

@@ -11,10 +11,10 @@ constexpr std::size_t first_client = 100, last_client = 130;
 } // namespace
 
 std::string_view name(fault what) noexcept {
-  static constexpr std::string_view names[fault_count] = {
-      "crash",      "crash_all",  "pause",           "partition",        "one_way",      "bridge",
-      "flapping",   "lossy",      "slow_network",    "slow_disk",        "broken_disk",  "full_disk",
-      "wiped_disk", "clock_jump", "register_outage", "register_replies", "register_cut", "placement"};
+  static constexpr std::string_view names[] = {
+      "crash",           "crash_all",        "pause",        "partition",   "one_way",   "bridge",     "flapping",
+      "lossy",           "slow_network",     "slow_disk",    "broken_disk", "full_disk", "wiped_disk", "clock_jump",
+      "register_outage", "register_replies", "register_cut", "placement",   "muted"};
   return names[static_cast<std::size_t>(what)];
 }
 
@@ -24,6 +24,7 @@ std::vector<scenario> all_scenarios() {
       {"turns", {}},
       {"calm", {}},
       {"outage", {}},
+      {"muted", {fault::muted}},
       // Members come and go while the register's answers are lost and those who come are slow.
       {"joiners",
        {fault::register_replies, fault::slow_disk, fault::slow_disk, fault::crash, fault::pause, fault::one_way,
@@ -209,6 +210,13 @@ void faults::inject(fault what) {
   case fault::register_cut:
     world_.config.cut.insert(which);
     return later(length(500, 4000), [this, which] { world_.config.cut.erase(which); });
+  case fault::muted:
+    world_.net.muted.insert(which);
+    world_.config.cut.insert(which);
+    return later(length(1500, 4000), [this, which] {
+      world_.net.muted.erase(which);
+      world_.config.cut.erase(which);
+    });
   case fault::placement: return move();
   }
 }

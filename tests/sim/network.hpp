@@ -36,6 +36,7 @@ public:
   void mend(std::size_t from, std::size_t to) { cut_.erase({from, to}); }
   void heal() {
     cut_.clear();
+    muted.clear();
     loss = repeat = 0;
     slowest = usual;
   }
@@ -43,6 +44,11 @@ public:
   static constexpr duration usual{1500};
   double loss = 0, repeat = 0;
   duration slowest = usual;
+  /// Nodes whose replicas hear nothing and are not heard, while their questions for reads and the answers get through.
+  std::set<std::size_t> muted;
+  [[nodiscard]] bool is_muted(std::size_t one, std::size_t other) const {
+    return muted.contains(one) || muted.contains(other);
+  }
 
 private:
   duration delay() {

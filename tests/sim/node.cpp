@@ -60,8 +60,9 @@ void node::start() {
     // The disk outlives the process, and what it has changes in its place.
     recovered.state.image.values = std::make_shared<disk_values>(
         std::shared_ptr<const store::slot_image>{std::shared_ptr<void>{}, &disk_.durable().state.image});
-    process_ = std::make_unique<store::replica>(store::slot_id{0}, store::member{name_, disk_.incarnation}, options_,
-                                                std::move(recovered), epochs_);
+    process_ =
+        std::make_unique<store::replica>(store::slot_id{0}, store::member{name_, disk_.incarnation}, options_,
+                                         std::move(recovered), epochs_, std::make_shared<store::catch_up_turns>(1));
   } catch (const std::exception& bug) {
     return world_.must.violation(name_ + " does not start: " + bug.what());
   }

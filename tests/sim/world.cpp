@@ -72,6 +72,8 @@ world::world(const settings& what)
   // Small, so that what is rare with the real numbers happens in every run.
   around_.options.retained_entries = 20;
   around_.options.watches.history_changes = 60;
+  around_.options.catch_up_bytes = 20'000;
+  around_.options.swept_rows = 1;
   around_.options.smallest_cold = 0;
   around_.options.message_entries = 16;
   around_.options.message_bytes = 1500;
@@ -84,14 +86,14 @@ world::world(const settings& what)
   };
   around_.greet = [this](std::size_t from) {
     for (std::size_t to = 0; to < nodes_.size(); ++to)
-      if (to != from)
+      if (to != from && !net_.is_muted(from, to))
         net_.send(from, to, true, [this, from, to] { nodes_[to]->greeted_by(nodes_[from]->name()); });
   };
   around_.post = [this](std::size_t from, const store::replica_message& message) {
     if (what_.verbose)
       around_.log(name(message.from) + " -> " + name(message.to) + ": " + describe(message));
     for (std::size_t to = 0; to < nodes_.size(); ++to)
-      if (nodes_[to]->name() == message.to.node)
+      if (nodes_[to]->name() == message.to.node && !net_.is_muted(from, to))
         net_.send(from, to, true, [this, to, message] { nodes_[to]->receive(message); });
   };
   around_.ask_to_confirm = [this](std::size_t from, const store::node_name& whom, std::uint64_t number) {
@@ -227,7 +229,7 @@ void world::finish() {
     if (process->applied().index != must_.last_index())
       must_.violation(name(process->self()) + " has applied " + std::to_string(process->applied().index) + " of " +
                       std::to_string(must_.last_index()) + " entries although nothing happens any more");
-    if (!process->table().leases().empty())
+    if (!process->table().leases().empty() || process->table().has_lapsed_rows())
       must_.violation("a lease whose owner is gone does not end at " + name(process->self()));
   }
 }

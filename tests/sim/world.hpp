@@ -32,6 +32,8 @@ enum class fault : std::uint8_t {
   register_replies,
   register_cut,
   placement,
+  /// Has a scenario of its own, and is not among the fault_count that others draw from.
+  muted,
 };
 inline constexpr std::size_t fault_count = 18;
 [[nodiscard]] std::string_view name(fault what) noexcept;

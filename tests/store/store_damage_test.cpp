@@ -21,8 +21,8 @@ constexpr auto patience = 90s;
 const std::string log_files = ".store-log/", engine_files = ".store/";
 
 /// More than engines keep before they write it to their disks.
-void fill_engines(const store_processes& cluster, std::size_t through) {
-  std::mt19937 random{1};
+void fill_engines(const store_processes& cluster, std::size_t through, unsigned seed = 1) {
+  std::mt19937 random{seed};
   for (int row = 0; row < 160; ++row) {
     std::string value(250'000, ' ');
     for (auto& letter : value) // nothing that compresses
@@ -81,6 +81,23 @@ TEST_CASE("a full or broken disk under the log takes a node's replicas out, and 
     cluster.await_whole(patience);
     victim = (victim + 1) % 3;
   }
+  end_and_check(load);
+}
+
+TEST_CASE("a full disk under the engine takes a node's replicas out, and it says so") {
+  store_processes cluster{{.program = GLOCALD, .failing_disk = FAILING_DISK}};
+  cluster.await_whole(patience);
+  workload load{cluster, {}};
+  cluster.break_disk(1, ENOSPC, engine_files);
+  for (const unsigned seed : {1, 2})
+    fill_engines(cluster, 0, seed);
+  cluster.await(patience, "nothing is said",
+                [&] { return cluster.disk_failure(1).find("make room") != std::string::npos; });
+  load.await_progress(200, patience);
+  cluster.kill(1);
+  cluster.mend_disk(1);
+  cluster.start(1);
+  cluster.await_whole(patience);
   end_and_check(load);
 }
 

@@ -10,6 +10,7 @@
 #include <fstream>
 #include <functional>
 #include <iterator>
+#include <numeric>
 #include <stdexcept>
 #include <thread>
 
@@ -215,6 +216,14 @@ std::size_t store_processes::value_bytes(std::size_t node) const {
 
 std::vector<std::string> store_processes::states(std::size_t node, const std::string& key,
                                                  const std::string& kind) const {
+  std::vector<std::string> out;
+  for (auto& actor : actors_of(node, kind))
+    if (actor.contains(key))
+      out.push_back(std::move(actor[key]));
+  return out;
+}
+
+std::vector<store_processes::actor_state> store_processes::actors_of(std::size_t node, const std::string& kind) const {
   if (!processes_.at(node))
     return {};
   const auto answer = node::ask_node(directory_ / (name(node) + ".sock"), "/api/v1/actors", 2s);
@@ -223,11 +232,37 @@ std::vector<std::string> store_processes::states(std::size_t node, const std::st
   const auto parsed = json::parse(*answer, nullptr, false);
   if (!parsed.is_object())
     return {};
-  std::vector<std::string> out;
+  std::vector<actor_state> out;
   for (const auto& actor : parsed.value("actors", json::array()))
     if (actor.value("kind", "") == kind)
-      if (const auto state = actor.value("state", json::object()); state.contains(key))
-        out.push_back(state[key].get<std::string>());
+      out.push_back(actor.value("state", actor_state{}));
+  return out;
+}
+
+bool store_processes::is_left_out(std::size_t node) const {
+  std::size_t without = 0;
+  for (std::size_t other = 0; other < size(); ++other)
+    if (other != node)
+      for (auto& slot : actors_of(other, "store slot"))
+        without += slot["serving"] == "true" && slot["members"].find(name(node)) == std::string::npos;
+  return without == options_.slots;
+}
+
+std::size_t store_processes::epochs() const {
+  std::vector<std::size_t> latest(options_.slots);
+  for (std::size_t node = 0; node < size(); ++node)
+    for (auto& slot : actors_of(node, "store slot"))
+      if (auto& known = latest.at(std::stoul(slot["slot"])); slot.contains("epoch"))
+        known = std::max(known, std::stoul(slot["epoch"]));
+  return std::reduce(latest.begin(), latest.end());
+}
+
+std::size_t store_processes::held_leases() const {
+  std::size_t out = 0;
+  for (std::size_t node = 0; node < size(); ++node)
+    for (auto& slot : actors_of(node, "store slot"))
+      if (slot["members"].find(name(node)) != std::string::npos)
+        out += std::stoul(slot["leases"]) + (slot["lapsed"] != "0");
   return out;
 }
 

@@ -16,6 +16,7 @@
 #include <chrono>
 #include <filesystem>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -82,6 +83,12 @@ public:
   [[nodiscard]] std::size_t primaries(std::size_t node) const;
   /// Of values that a node has in memory; 0 when it does not answer.
   [[nodiscard]] std::size_t value_bytes(std::size_t node) const;
+  /// The others serve all slots, and none of these has it for a member. It is not asked itself.
+  [[nodiscard]] bool is_left_out(std::size_t node) const;
+  /// The sum of all slots' epochs.
+  [[nodiscard]] std::size_t epochs() const;
+  /// By all members of all slots together; one that has ended counts until its rows are erased.
+  [[nodiscard]] std::size_t held_leases() const;
   /// Slots that have to move yet, as the node says.
   [[nodiscard]] std::size_t to_move(std::size_t node) const;
   /// POST to /api/v1/store/ of the node; the status of its answer, 0 when there is none.
@@ -102,6 +109,8 @@ private:
   [[nodiscard]] std::string state(std::size_t node, const std::string& key, const std::string& kind) const;
   [[nodiscard]] std::vector<std::string> states(std::size_t node, const std::string& key,
                                                 const std::string& kind) const;
+  using actor_state = std::map<std::string, std::string>;
+  [[nodiscard]] std::vector<actor_state> actors_of(std::size_t node, const std::string& kind) const;
   [[nodiscard]] std::size_t number(std::size_t node, const std::string& key,
                                    const std::string& kind = "store node") const;
   [[nodiscard]] std::filesystem::path config_of(std::size_t node) const;

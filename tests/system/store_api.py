@@ -22,7 +22,7 @@ SLOTS = 32
 TEXT = f"""cluster: {CLUSTER}
 management: 10.255.9.0/24
 underlay: {{mtu: 1700, routers: [core]}}
-store: {{slots: {SLOTS}, lease_ttl: 10s}}
+store: {{slots: {SLOTS}, lease_ttl: 10s, memory_mib: 512}}
 nodes:
   - {{name: e1, roles: [edge], control: 10.255.9.9:7400, underlay: {{router: core, rloc: 172.16.1.2/30, gateway: 172.16.1.1}},
      attachments: [{{name: lan, gateway: 10.1.0.1/24, prefixes: [10.1.0.0/24], mtu: 1500, host: {{name: pc, addresses: [10.1.0.7/24]}}}}]}}
@@ -276,10 +276,10 @@ def check_watch(report, file):
     start_node(file, "s2")
     await_healthy()
 
-    # History has an end: a watch that asks for more is told so.
+    # History has an end, with this memory after 1 MiB a slot: a watch that asks for more is told so.
     old = answer("s1", "get?table=user&key=count")[1]["version"]
     for batch in range(6):
-        answer("s1", "batch", body={"operations": [{"operation": "put", **row("count", f"{batch}-{i}")} for i in range(1000)]})
+        answer("s1", "batch", body={"operations": [{"operation": "put", **row("count", f"{batch}-{i:0200}")} for i in range(1000)]})
     late = Stream("s2", f"table=user&key=count&from={old}")
     told = late.await_event(lambda event: event["event"] == "compacted", "compacted")
     late.join(20)

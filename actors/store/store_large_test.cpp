@@ -1,0 +1,151 @@
+// What only shows when tables, leases or changes are more than a connection or a turn holds.
+
+#include "actors/store/store_cluster_test.hpp"
+
+using namespace glocal;
+using namespace glocal::actors;
+using namespace std::chrono_literals;
+using store::contract_copy;
+using store::table;
+using kind = store::watch_event::kind;
+
+namespace {
+
+struct fixture : store_cluster {
+  using store_cluster::store_cluster;
+
+  /// Keys of one slot: it is large with few of them.
+  [[nodiscard]] std::vector<std::string> keys_of(store::slot_id slot, table in, std::size_t count) const {
+    std::vector<std::string> out;
+    for (int i = 0; out.size() < count; ++i)
+      if (auto key = std::to_string(i); store::slot_of(in, key, ring->slot_count()) == slot)
+        out.push_back(std::move(key));
+    return out;
+  }
+  /// By another node than the watcher's.
+  void fill(table in, const std::vector<std::string>& keys, const std::string& value, store::lease_id lease = 0) {
+    for (std::size_t i = 0; i < keys.size();) {
+      store::batch some;
+      for (; i < keys.size() && some.size() < 50; ++i)
+        some.push_back(store::put_op{in, keys[i], value, lease});
+      std::optional<bool> is_ok;
+      writer.execute(std::move(some), [&](const auto& results) { is_ok = results && results->front().ok(); });
+      for (sim.run(); !is_ok;)
+        sim.advance(1ms);
+      REQUIRE(*is_ok);
+    }
+  }
+  void watch(contract_copy& copy, table of) {
+    (void)user->watch(of, "", [&copy](const store::watch_event& event) { copy.apply(event); });
+    sim.run();
+  }
+  void delay_to_watcher(std::chrono::milliseconds by) {
+    sim.network().set_faults([by](const runtime::frame_event& frame) -> runtime::frame_verdict {
+      return {false, frame.to == "e1" ? by : 0ms};
+    });
+  }
+
+  remote_store writer{sim.own(sim.system().spawn<store_user>("writer", add_client(sim.node("e2"))))};
+};
+
+} // namespace
+
+TEST_CASE_METHOD(fixture, "a watch gets tables that are larger than its connections' windows, each row once") {
+  constexpr std::size_t rows = 1100, slots = 4;
+  for (store::slot_id slot = 0; slot < slots; ++slot) // so one node has two of them
+    fill(table::user, keys_of(slot, table::user, rows), std::string(5000, 'v'));
+  sim.advance(500ms);
+  delay_to_watcher(10ms);
+  contract_copy copy;
+  watch(copy, table::user);
+  sim.advance(2s);
+  CHECK(copy.count(kind::live) == 1);
+  CHECK(copy.count(kind::suspect) == 0);
+  CHECK(copy.count(kind::put) == slots * rows);
+}
+
+TEST_CASE_METHOD(fixture, "a watcher that falls too far behind loses its stream, and goes on without a gap") {
+  constexpr std::size_t rows = 2500;
+  contract_copy copy;
+  watch(copy, table::user);
+  delay_to_watcher(900ms);
+  fill(table::user, keys_of(0, table::user, rows), std::string(10'000, 'v'));
+  delay_to_watcher(0ms);
+  sim.advance(4s);
+  CHECK(copy.count(kind::suspect) == 1);
+  CHECK(copy.last_mark() == kind::live);
+  CHECK(copy.count(kind::put) == rows);
+}
+
+TEST_CASE("a busy table does not cost the watchers of a quiet one their history") {
+  fixture cluster{std::nullopt, store::slot_options{.history_bytes = 4096}};
+  contract_copy copy;
+  cluster.watch(copy, table::paths);
+  cluster.sim.network().partition({{"e1"}, {"s1", "s2", "s3", "e2"}});
+  cluster.fill(table::paths, cluster.keys_of(0, table::paths, 3), "missed");
+  cluster.fill(table::flows, cluster.keys_of(0, table::flows, 500), "flow");
+  cluster.sim.network().heal();
+  cluster.sim.advance(8s);
+  CHECK(copy.rows.size() == 3);
+  CHECK(copy.count(kind::resync) == 0);
+}
+
+TEST_CASE_METHOD(fixture,
+                 "all rows of a large lease are gone when it ends, and watchers hear of them little by little") {
+  const auto keys = keys_of(0, table::flows, 1000);
+  const auto grant = [&] {
+    writer.grant_lease(7, 60s, [](auto) {});
+    sim.run();
+  };
+  grant();
+  fill(table::flows, keys, "old", 7);
+  fill(table::status, keys_of(0, table::status, 2), "well", 7);
+  contract_copy flows, status;
+  watch(flows, table::flows);
+  watch(status, table::status);
+  writer.revoke_lease(7, [](auto) {});
+  sim.run();
+  CHECK(status.count(kind::erase) == 2);
+  CHECK(flows.rows.size() == keys.size());
+  CHECK(value(table::flows, keys[500]).empty());
+  CHECK(store::contract_probe{*this}.scan(table::flows, "")->entries.empty());
+  grant();
+  CHECK(op(store::put_if_absent_op{table::flows, keys[500], "new", 7})->ok());
+  SECTION("as it is") {}
+  SECTION("by another primary") {
+    kill(primary_of(table::flows, keys[0]));
+  }
+  sim.advance(5s);
+  CHECK(flows.rows == std::map<std::string, std::string>{{keys[500], "new"}});
+}
+
+TEST_CASE_METHOD(fixture, "a lease that is granted again while a slot still has it is renewed there") {
+  const auto keys = keys_of(0, table::flows, 1);
+  writer.grant_lease(7, 4s, [](auto) {});
+  sim.run();
+  fill(table::flows, keys, "first", 7);
+  sim.advance(3500ms);
+  fill(table::flows, keys, "second", 7); // renews it in this slot, and not in the nodes' books
+  sim.advance(2s);
+  for (int i = 0; i < 4; ++i) {
+    writer.grant_lease(7, 4s, [](auto) {});
+    sim.advance(2s);
+  }
+  CHECK(value(table::flows, keys[0]) == "second");
+}
+
+TEST_CASE_METHOD(fixture, "a renewal that was on its way when its lease ended says so") {
+  const auto keys = keys_of(0, table::flows, 1);
+  writer.grant_lease(7, 2s, [](auto) {});
+  sim.run();
+  fill(table::flows, keys, "flow", 7);
+  sim.advance(1950ms);
+  sim.network().set_faults([](const runtime::frame_event& frame) -> runtime::frame_verdict {
+    return {false, frame.from == "e2" ? 400ms : 0ms};
+  });
+  std::optional<store::store_error> said;
+  writer.renew_lease(7, [&](const auto& done) { said = done ? std::nullopt : std::optional{done.error()}; });
+  sim.advance(1s);
+  REQUIRE(value(table::flows, keys[0]).empty());
+  CHECK(said == store::store_error::no_such_lease);
+}

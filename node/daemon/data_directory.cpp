@@ -1,0 +1,28 @@
+#include "node/daemon/data_directory.hpp"
+
+#include "base/log.hpp"
+
+#include <linux/magic.h>
+#include <sys/vfs.h>
+
+namespace glocal::node {
+
+expected<void, std::string> prepare_data_directory(const std::filesystem::path& data_dir,
+                                                   const std::filesystem::path& run_dir, const std::string& node) {
+  const auto store = node + ".store";
+  std::error_code failure;
+  std::filesystem::create_directories(data_dir, failure);
+  if (failure)
+    return unexpected{data_dir.string() + ": " + failure.message() + "; name another directory with --data-dir"};
+  if (std::filesystem::exists(run_dir / store, failure) && !std::filesystem::exists(data_dir / store, failure))
+    return unexpected{"this node's store is in its run directory; move it: mv " + (run_dir / store).string() + "* " +
+                      data_dir.string()};
+  if (struct statfs about{};
+      ::statfs(data_dir.c_str(), &about) == 0 && (about.f_type == TMPFS_MAGIC || about.f_type == RAMFS_MAGIC))
+    spdlog::warn("{} is in memory: this node's copy of the store ends with the machine; name a directory on a disk "
+                 "with --data-dir",
+                 data_dir.string());
+  return {};
+}
+
+} // namespace glocal::node

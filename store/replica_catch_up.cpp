@@ -1,0 +1,162 @@
+// How a primary makes a member of a replica that is behind, while writes go on: the replica asks to join, waits for its
+// turn, gets a snapshot where the log does not reach back to it, then the log, and is let in when it keeps up.
+
+#include "store/replica.hpp"
+#include "store/rules.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace glocal::store {
+
+void replica::handle(const member& from, join_message&) {
+  if (role_ != replica_role::primary || !should_hold(from.node))
+    return;
+  for (auto& [who, known] : peers_)
+    if (who.node == from.node && who != from && who.incarnation < from.incarnation)
+      known.replaced = true;
+  auto& to = peers_[from];
+  if (to.next == 0)
+    to.next = log_.last().index + 1;
+  hear_of(to);
+  if (to.sent == duration{})
+    to.progressed = time_;
+  // One that was here before answers what it has now.
+  if (!view_->view.has(from) && !to.behind)
+    replicate(from, to, true);
+}
+
+/// All members have what is committed: what stays of it is for those who come back. Mostly one entry goes for each that
+/// comes; when all went that the engine had just flushed, the node had no time for anything else for half a second.
+void replica::retain_log() {
+  auto needed = applied_.index;
+  std::size_t most_bytes = 0;
+  if (role_ == replica_role::primary && view_->view.members.size() < placement_.desired.size()) {
+    needed = 0; // how much who is away has, nobody knows
+    most_bytes = std::min(table_.entry_count() * options_.absence_bytes_a_row, options_.catch_up_bytes);
+  }
+  for (const auto& [who, to] : peers_)
+    if (to.behind && to.behind->turn) {
+      needed = std::min(needed, to.match);
+      most_bytes = options_.catch_up_bytes;
+    }
+  log_.retain(options_.retained_entries, options_.retained_bytes, needed);
+  if (needed < applied_.index)
+    log_.retain(options_.retained_entries, options_.retained_bytes, applied_.index, most_bytes);
+}
+
+/// One message at a time: the next one when it is answered, and with `force` whatever says that this is still there.
+void replica::catch_up(const member& who, peer& to, bool force) {
+  auto& behind = *to.behind;
+  if (!behind.turn && (behind.turn = turns_->take())) {
+    to.progressed = time_;
+    behind.goal = commit_;
+    behind.round_began = time_;
+    force = true;
+  }
+  if (behind.turn && !behind.snapshot && to.next <= log_.base().index) {
+    behind.snapshot = transfer{std::make_shared<const snapshot>(committed())};
+    force = true;
+  }
+  if (behind.snapshot) {
+    if (force)
+      send_snapshot(who, to);
+    return;
+  }
+  entry_list entries;
+  if (behind.turn && !to.probing && to.match + 1 >= to.next)
+    entries = log_.slice(to.next, options_.message_entries, options_.message_bytes);
+  if (!entries.empty() || force)
+    send_entries(who, to, std::move(entries));
+}
+
+/// In rounds, each of what was committed when it began: after a short one little is left. Source: Ongaro, Consensus:
+/// Bridging Theory and Practice, 4.2.1.
+void replica::note_progress(peer& of) {
+  auto& behind = *of.behind;
+  if (behind.snapshot || of.probing)
+    return;
+  const bool ends_round = behind.turn && of.match >= behind.goal;
+  if (of.match >= commit_ || (ends_round && since(behind.round_began) < options_.drop_after / 2)) {
+    of.behind.reset();
+  } else if (ends_round) {
+    behind.goal = commit_;
+    behind.round_began = time_;
+  }
+}
+
+void replica::send_snapshot(const member& who, peer& to) {
+  auto& sending = *to.behind->snapshot;
+  const auto& image = sending.state->image;
+  std::size_t bytes = 0;
+  sending.end = sending.begin;
+  snapshot_message part{sending.state->at, image.index, sending.part, false, {}, {}};
+  // Rows may be cold, and each of them a look at the disk, for which all slots of the shard wait. Which ones are must
+  // not matter: a receiver puts together what it got of two transfers of one state.
+  constexpr std::size_t most_rows = 1024;
+  const auto end = std::min(sending.size(), sending.begin + most_rows);
+  for (; sending.end < end && bytes < options_.message_bytes; ++sending.end) {
+    bytes += framing_bytes;
+    if (sending.end < image.entries.size())
+      bytes += payload_bytes(part.entries.emplace_back(image.row(sending.end)));
+    else
+      part.leases.push_back(image.leases[sending.end - image.entries.size()]);
+  }
+  part.last = sending.end == sending.size();
+  to.sent = time_;
+  send_to(who, std::move(part));
+}
+
+void replica::handle(const member& from, snapshot_reply& reply) {
+  const auto known = peers_.find(from);
+  if (role_ != replica_role::primary || known == peers_.end())
+    return;
+  auto& to = known->second;
+  hear_of(to);
+  if (!to.behind || !to.behind->snapshot || to.behind->snapshot->state->at != reply.at)
+    return;
+  auto& sending = *to.behind->snapshot;
+  if (reply.next == 0 && sending.part != 0) { // it has forgotten what it had
+    sending.begin = 0;
+    sending.part = 0;
+    return send_snapshot(from, to);
+  }
+  // It may have more than this transfer has sent: of one before it, of the same state.
+  if (reply.next <= sending.part)
+    return;
+  to.progressed = time_;
+  if (sending.end == sending.size()) {
+    to.next = reply.at.index + 1;
+    to.behind->snapshot.reset();
+    to.probing = true;
+    return replicate(from, to, true);
+  }
+  sending.begin = sending.end;
+  ++sending.part;
+  send_snapshot(from, to);
+}
+
+bool replica::add_learner(slot_view& wanted) {
+  // Before the no-op has committed, commit_ may be behind what the primary before acknowledged, and a learner that has
+  // it all by our count would lack that (rule 5).
+  if (commit_ < noop_ && holds(rule::joiner_after_noop))
+    return false;
+  for (auto& [who, known] : peers_) {
+    // What drop_members asks, too: else one that was here before is let in and dropped by turns.
+    const bool reachable = since(known.heard) < 3 * options_.heartbeat && since(known.progressed) < options_.drop_after;
+    if (view_->view.has(who) || known.replaced || !reachable || !should_hold(who.node))
+      continue;
+    if (known.match < commit_) {
+      // One that is further away than the members would never have all of a slot that is written all the time.
+      known.is_awaited = !known.behind && !known.probing && since(known.progressed) < options_.heartbeat;
+      continue;
+    }
+    known.behind.reset();
+    wanted.members.push_back(who);
+    std::sort(wanted.members.begin(), wanted.members.end());
+    return true;
+  }
+  return false;
+}
+
+} // namespace glocal::store

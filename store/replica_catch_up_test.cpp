@@ -1,0 +1,163 @@
+// How a replica that is behind becomes a member again.
+
+#include "store/replica_group_test.hpp"
+
+#include <catch2/catch.hpp>
+
+using namespace glocal::store;
+using namespace glocal::store::replicas_test;
+
+namespace {
+
+/// Short logs and messages, so that 50 entries are a snapshot of many parts.
+replica_options short_memory() {
+  replica_options out;
+  out.retained_entries = 5;
+  out.absence_bytes_a_row = 0;
+  out.message_bytes = 100;
+  return out;
+}
+
+/// c is silent while a and b take 50 entries, and let go of most of their log.
+void leave_c_behind(group& subject) {
+  subject.place({"a", "b", "c"});
+  subject.run(2s);
+  subject.silent = {"c"};
+  subject.run(1s);
+  for (int i = 0; i < 50; ++i)
+    REQUIRE(subject.ask("a", put("k" + std::to_string(i), "value")) != nullptr);
+  for (const auto* name : {"a", "b"})
+    subject.feed(name, flushed_event{subject.replicas.at(name)->applied().index});
+}
+
+std::size_t members(const group& subject) {
+  return subject.replicas.at("a")->known_view()->view.members.size();
+}
+
+} // namespace
+
+TEST_CASE("a replica that was away for long catches up by a snapshot in parts") {
+  group subject{3, short_memory()};
+  leave_c_behind(subject);
+  subject.silent = {};
+  subject.run(3s);
+  CHECK(subject.snapshots == 1);
+  CHECK(subject.replicas.at("c")->table().entry_count() == 50);
+  CHECK(subject.replicas.at("a")->known_view()->view.members.size() == 3);
+}
+
+// Found by glocal-sim --scenario mixed --seeds 197: the primary repeated its second part for ever.
+TEST_CASE("a replica that restarts amid a snapshot gets it from its beginning") {
+  group subject{3, short_memory()};
+  leave_c_behind(subject);
+  subject.restart_at_part = 2;
+  subject.silent = {};
+  subject.run(3s);
+  CHECK(subject.restart_at_part == 0);
+  CHECK(subject.snapshots == 1);
+  CHECK(subject.replicas.at("c")->table().entry_count() == 50);
+  CHECK(subject.replicas.at("a")->known_view()->view.members.size() == 3);
+}
+
+// Found by glocal-sim --scenario flapping --seeds 1927: the primary repeated its first part for ever.
+TEST_CASE("a snapshot that is begun anew goes on where the receiver is") {
+  group subject{3, short_memory()};
+  leave_c_behind(subject);
+  subject.refuse_at_part = 2;
+  subject.silent = {};
+  subject.run(3s);
+  CHECK(subject.refuse_at_part == 0);
+  CHECK(subject.replicas.at("c")->table().entry_count() == 50);
+  CHECK(subject.replicas.at("a")->known_view()->view.members.size() == 3);
+}
+
+// Found by glocal-sim --scenario full_disk --seeds 214: acknowledged writes were gone after the next takeover.
+TEST_CASE("a snapshot that ends within the log takes back nothing of it") {
+  const member a{"a", 1}, c{"c", 1};
+  recovered_slot before;
+  for (log_index i = 1; i <= 5; ++i)
+    before.log.push_back(make_log_entry({1, i}, noop_command{}));
+  replica subject{slot_id{0}, c, {}, before, std::make_shared<epoch_count>(1), std::make_shared<catch_up_turns>()};
+  const auto answer_to = [&](replica_event event) {
+    std::optional<append_reply> out;
+    for (const auto& action : subject.step(std::move(event)))
+      if (const auto* sent = std::get_if<send_action>(&action))
+        if (const auto* reply = std::get_if<append_reply>(&sent->message.body))
+          out = *reply;
+    return out;
+  };
+  (void)subject.step(tick_event{timestamp{1ms}});
+  (void)subject.step(register_read_event{register_value{2, {2, a, {a, c}}}});
+  const auto answer = answer_to(replica_message{slot_id{0}, a, c, 2, snapshot_message{{1, 3}, 0, 0, true, {}, {}}});
+  REQUIRE(answer.has_value());
+  CHECK(answer->checked == 3);
+  CHECK(subject.commit_index() == 3);
+  CHECK(subject.log().last() == log_position{1, 5});
+  CHECK(subject.durable_index() == 5);
+}
+
+TEST_CASE("a replica that is far away needs one snapshot and is let in, though writes never pause") {
+  auto options = short_memory();
+  options.message_bytes = 1000;
+  group subject{3, options};
+  leave_c_behind(subject);
+  subject.silent = {};
+  subject.far = "c";
+  for (int i = 0; i < 100; ++i) {
+    for (int k = 0; k < 4; ++k)
+      (void)subject.ask("a", put("k0", std::to_string(4 * i + k)));
+    subject.run(20ms);
+  }
+  CHECK(subject.snapshots == 1);
+  CHECK(members(subject) == 3);
+  CHECK(subject.refusals.empty());
+}
+
+TEST_CASE("the log is kept for a member that is away, as long as it is small beside the state") {
+  auto options = short_memory();
+  options.absence_bytes_a_row = 100;
+  group subject{3, options};
+  leave_c_behind(subject);
+  const auto more = GENERATE(0, 100);
+  for (int i = 0; i < more; ++i)
+    (void)subject.ask("a", put("k0", std::to_string(i)));
+  subject.silent = {};
+  subject.run(3s);
+  CHECK(members(subject) == 3);
+  CHECK(subject.snapshots == (more == 0 ? 0 : 1));
+  (void)subject.ask("a", put("k0", "whole again"));
+  CHECK(subject.replicas.at("a")->log().size() == options.retained_entries);
+}
+
+TEST_CASE("a replica waits for its turn to catch up, and gives it back") {
+  group subject{3, short_memory()};
+  leave_c_behind(subject);
+  auto of_another_slot = subject.turns->take();
+  REQUIRE(of_another_slot);
+  subject.silent = {};
+  subject.run(3s);
+  CHECK(subject.snapshots == 0);
+  of_another_slot.reset();
+  SECTION("when it is a member") {
+    subject.run(1s);
+    CHECK(members(subject) == 3);
+  }
+  SECTION("when it falls silent") {
+    subject.silent = {"c"};
+    subject.run(1s);
+    CHECK_FALSE(subject.turns->take());
+    subject.run(3s);
+  }
+  CHECK(subject.turns->take());
+}
+
+TEST_CASE("leases are spread over the parts of a snapshot, as rows are") {
+  group subject{3, short_memory()};
+  leave_c_behind(subject);
+  for (lease_id lease = 1; lease <= 20; ++lease)
+    (void)subject.ask("a", put("k" + std::to_string(lease), "leased", lease), {{lease, 60s, {}}});
+  subject.silent = {};
+  subject.run(3s);
+  CHECK(subject.replicas.at("c")->table().leases().size() == 20);
+  CHECK(subject.most_leases_in_a_part == 2);
+}

@@ -1,0 +1,61 @@
+"""A table that is larger than any queue on its way, through the command line: scanned, watched by a reader who takes its time,
+backed up and restored. Usage: store_large.py [ROWS]"""
+
+import json
+import subprocess
+import sys
+import time
+
+from store_api import CLUSTER, TEXT, TOKEN, answer, row
+
+from lab import GLOCAL, Failure, glocal, run_scenario
+
+ROWS = int(sys.argv[1]) if len(sys.argv) > 1 else 300_000
+LEASED = 40_000
+BATCH = 4000
+
+
+def fill(prefix, count, **more):
+    for first in range(0, count, BATCH):
+        rows = [row(f"{prefix}{n:09}", f"{n:0100}", operation="put", **more) for n in range(first, min(first + BATCH, count))]
+        status, said = answer("s1", "batch", body={"operations": rows, "timeout_ms": 10_000})
+        if status != 200:
+            raise Failure(f"a batch: {status} {said}")
+
+
+def run(report, directory):
+    def timed(*arguments):
+        began = time.monotonic()
+        done = glocal(*arguments)
+        report.figure(" ".join(arguments[:2]), f"{time.monotonic() - began:.1f} s")
+        return done.stdout
+
+    config = directory / "cluster.yaml"
+    config.write_text(TEXT)
+    (directory / "token").write_text(TOKEN)
+    (directory / "token").chmod(0o600)
+    glocal("up", config)
+    fill("row/", ROWS)
+
+    with subprocess.Popen([GLOCAL, "watch", "user", "--count", str(ROWS), "--for", "120s", "-o", "json"], text=True,
+                          stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as late:
+        # Nobody reads what it says until another watch has had all.
+        told = timed("watch", "user", "--count", ROWS, "--for", "120s", "-o", "json")
+        for who, lines in (("a watcher", told.splitlines()), ("one that reads late", late.stdout)):
+            keys = {json.loads(line).get("key") for line in lines} - {None}
+            report.check(len(keys) == ROWS, f"{who} gets each row once", len(keys))
+
+    lease = answer("s1", "lease/grant", body={"ttl_ms": 600_000})[1]["lease"]
+    fill("leased/", LEASED, lease=lease)
+    answer("s1", "lease/revoke", body={"lease": lease})
+    timed("store", "backup", directory / "backup")
+    glocal("down", CLUSTER)
+    glocal("up", config)
+    timed("store", "restore", directory / "backup")
+    shown = timed("scan", "user", "-o", "json")
+    report.check(shown.count('"row/') == ROWS, "all rows are restored", shown.count('"row/'))
+    report.check('"leased/' not in shown, "and none of a lease that had just ended", shown.count('"leased/'))
+
+
+if __name__ == "__main__":
+    sys.exit(run_scenario(run, CLUSTER))
