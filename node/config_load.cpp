@@ -187,7 +187,7 @@ private:
     with(v, "router", [&](auto& s) { name(s, out.router); });
     with(v, "rloc", [&](auto& s) { sized_address(s, out.rloc); });
     with(v, "gateway", [&](auto& s) { address(s, out.gateway); });
-    with(v, "interface", [&](auto& s) { device(s, out.interface); });
+    with(v, "interface", [&](auto& s) { device_or_card(s, out.interface); });
   }
 
   /// Relative ones start at the cluster file.
@@ -222,7 +222,7 @@ private:
       with(e, "addresses",
            [&](auto& s) { list(s, "addresses", host.addresses, [&](auto& a, auto& to) { sized_address(a, to); }); });
     });
-    with(v, "interface", [&](auto& e) { device(e, out.interface); });
+    with(v, "interface", [&](auto& e) { device_or_card(e, out.interface); });
   }
 
   void instance(const value& v, model::vnf_instance& out) {

@@ -11,6 +11,12 @@ using dataplane::port_kind;
 
 namespace {
 
+constexpr std::string_view pci = "pci:";
+
+std::string device_of(const std::string& interface) {
+  return interface.starts_with(pci) ? interface : "af_packet:" + interface;
+}
+
 /// Whoever may come from elsewhere, and those at home here that may have been elsewhere.
 std::vector<ip_prefix> roaming_at(const cluster_config& config, const attachment_config& here) {
   auto out = here.roaming;
@@ -34,7 +40,7 @@ edge_ports edge_ports_of(const cluster_config& config, const node_config& self) 
     underlay.id = out.first_free++;
     underlay.name = count == 0 ? "underlay" : "underlay-" + std::to_string(count + 1);
     underlay.kind = port_kind::underlay;
-    underlay.device = "af_packet:" + underlay_interface(config, self.name, count);
+    underlay.device = device_of(underlay_interface(config, self.name, count));
     underlay.addresses = {way->rloc};
     (way->gateway.is_v4() ? underlay.via_v4 : underlay.via_v6) = way->gateway;
     underlay.mtu = config.underlay.mtu;
@@ -46,7 +52,7 @@ edge_ports edge_ports_of(const cluster_config& config, const node_config& self) 
     port.id = out.first_free++;
     port.name = attachment.name;
     port.kind = port_kind::attachment;
-    port.device = "af_packet:" + attachment_interface(config, self.name, attachment.name);
+    port.device = device_of(attachment_interface(config, self.name, attachment.name));
     port.addresses = attachment.gateways;
     port.tenant = attachment.tenant;
     port.mtu = attachment.mtu;
@@ -54,6 +60,14 @@ edge_ports edge_ports_of(const cluster_config& config, const node_config& self) 
     out.attachments.push_back({port.id, attachment.tenant, attachment.prefixes});
     out.ports.push_back(std::move(port));
   }
+  return out;
+}
+
+std::vector<std::string> cards_of(const edge_ports& ports) {
+  std::vector<std::string> out;
+  for (const auto& port : ports.ports)
+    if (port.device.starts_with(pci))
+      out.push_back(port.device.substr(pci.size()));
   return out;
 }
 

@@ -21,6 +21,9 @@ struct edge_ports {
 /// REQUIRES: `self` is an edge of `config`.
 [[nodiscard]] edge_ports edge_ports_of(const cluster_config& config, const node_config& self);
 
+/// The PCI devices among them, as eal_config::cards.
+[[nodiscard]] std::vector<std::string> cards_of(const edge_ports& ports);
+
 /// Of all that the numbers of a flow file refer to (dataplane/switch/flow_file.hpp): equal for equal ports.
 [[nodiscard]] std::uint64_t fingerprint_of(const edge_ports& ports);
 

@@ -119,6 +119,16 @@ void yaml_reader::device(const value& v, std::string& out) {
                 "write it as 'ip link' shows it");
 }
 
+void yaml_reader::device_or_card(const value& v, std::string& out) {
+  if (v.text.find(':') == std::string::npos)
+    return device(v, out);
+  constexpr std::string_view form = "pci:####:##:##.#", digits = "0123456789abcdef";
+  const auto fits = [&](char c, char wanted) { return wanted == '#' ? digits.find(c) != digits.npos : c == wanted; };
+  out = v.text;
+  if (!std::ranges::equal(v.text.substr(0, v.text.find(',')), form, fits))
+    report_.error(v, quoted(v.text) + " is no address of a card", "write it as 'lspci -D' shows it: pci:0000:3b:00.0");
+}
+
 std::optional<std::uint64_t> yaml_reader::number_between(const value& v, std::string_view what, std::uint64_t low,
                                                          std::uint64_t high) {
   const auto range = std::to_string(low) + " to " + std::to_string(high);

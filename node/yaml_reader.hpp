@@ -84,6 +84,8 @@ protected:
   void text(const value& v, std::string_view what, std::string& out);
   /// Name of a network device.
   void device(const value& v, std::string& out);
+  /// The same, or `pci:ADDRESS[,ARGUMENTS]`.
+  void device_or_card(const value& v, std::string& out);
   void duration(const value& v, std::string_view what, std::chrono::milliseconds low, std::chrono::milliseconds high,
                 std::chrono::milliseconds& out);
   void boolean(const value& v, std::string_view what, bool& out);

@@ -1,6 +1,7 @@
 #include "dataplane/dpdk/eal.hpp"
 
 #include <rte_eal.h>
+#include <rte_ethdev.h>
 
 #include <filesystem>
 #include <vector>
@@ -40,7 +41,6 @@ expected<std::unique_ptr<eal>, eal_error> eal::start(const eal_config& config) {
   started = true;
 
   std::vector<std::string> words{config.name,
-                                 "--no-pci",
                                  "--no-shconf",
                                  "--no-telemetry",
                                  "--log-level=error",
@@ -49,6 +49,10 @@ expected<std::unique_ptr<eal>, eal_error> eal::start(const eal_config& config) {
                                  std::to_string(config.memory_mb),
                                  "--lcores=" + unpinned_lcores()};
   words.push_back(config.huge_pages ? "--single-file-segments" : "--no-huge");
+  // In memory: huge pages that are files would stay taken when the process is killed.
+  words.emplace_back(config.cards.empty() ? "--no-pci" : "--in-memory");
+  for (const auto& card : config.cards)
+    words.push_back("--allow=" + card);
   std::vector<char*> arguments;
   arguments.reserve(words.size() + 1);
   for (auto& word : words)
@@ -58,6 +62,11 @@ expected<std::unique_ptr<eal>, eal_error> eal::start(const eal_config& config) {
     return unexpected{eal_error::refused};
   remove_runtime_directory();
   return std::unique_ptr<eal>{new eal};
+}
+
+bool eal::drives(const std::string& card) const {
+  std::uint16_t ethdev = 0;
+  return rte_eth_dev_get_port_by_name(card.substr(0, card.find(',')).c_str(), &ethdev) == 0;
 }
 
 eal::~eal() {

@@ -1,7 +1,7 @@
 #pragma once
 // DPDK's environment abstraction layer: one per process, started before ports and lcores, ended after them.
 //
-// Started so that many processes share one small machine: no PCI devices, no huge pages (unless asked for), nothing
+// Started so that many processes share one small machine: no PCI devices or huge pages unless asked for, nothing
 // shared with other processes, no telemetry socket, no thread pinned, nothing left in the file system. Threading: start
 // and end on one thread. The rest of DPDK is then usable from any thread. Source: DPDK 22.11 Programmer's Guide
 // chapter 3.
@@ -10,6 +10,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 namespace glocal::dataplane {
 
@@ -20,6 +21,8 @@ struct eal_config {
   unsigned memory_mb = 32;
   /// Mebibytes from huge pages instead of ordinary memory; needs privileges.
   bool huge_pages = false;
+  /// PCI devices to drive, each an address and perhaps its driver's arguments: `0000:3b:00.0,key=value`.
+  std::vector<std::string> cards{};
 };
 
 enum class eal_error {
@@ -36,6 +39,9 @@ public:
   eal& operator=(const eal&) = delete;
   /// REQUIRES: no port and no lcore is left.
   ~eal();
+
+  /// Whether a driver has taken one of `cards`.
+  [[nodiscard]] bool drives(const std::string& card) const;
 
 private:
   eal() = default;

@@ -110,9 +110,20 @@ void lcore_loop::note_burst(rx_port& from, std::size_t frames) noexcept {
     from.dealt_with->add(frames + missed);
 }
 
+void lcore_loop::announce(rx_port& port) noexcept {
+  constexpr std::uint64_t between_looks_ns = 100'000'000;
+  const auto now = monotonic_ns();
+  if (now < port.link_due_ns)
+    return;
+  port.link_due_ns = now + between_looks_ns;
+  port.is_new = !port.device->has_link();
+  if (!port.is_new)
+    switch_.link_up(port.id, now, sink_);
+}
+
 bool lcore_loop::receive(rx_port& from) noexcept {
-  if (std::exchange(from.is_new, false) && from.queue == 0)
-    switch_.link_up(from.id, monotonic_ns(), sink_);
+  if (from.is_new && from.queue == 0)
+    announce(from);
   std::array<rte_mbuf*, rx_burst_packets> buffers;
   const auto count = rte_eth_rx_burst(from.ethdev, from.queue, buffers.data(), rx_burst_packets);
   note_burst(from, count);

@@ -85,12 +85,15 @@ private:
     counter* dealt_with;
     /// In a row.
     std::uint64_t full_bursts = 0;
+    /// Until it has a link and has said who it is; and when that is looked after next.
     bool is_new = true;
+    std::uint64_t link_due_ns = 0;
   };
 
   [[nodiscard]] bool watch(int number) const noexcept;
   [[nodiscard]] bool do_round() noexcept;
   [[nodiscard]] bool receive(rx_port& from) noexcept;
+  void announce(rx_port& port) noexcept;
   void note_burst(rx_port& from, std::size_t frames) noexcept;
   void count_drops(drop_reason reason, std::uint64_t frames) noexcept;
   [[nodiscard]] bool take_from_others() noexcept;

@@ -185,7 +185,7 @@ expected<void, submit_error> lcores::submit_port(command&& order) {
     return unexpected{submit_error::no_device};
   }
   if (device == nullptr) {
-    auto result = port::open(config.id, config.device, size(), *buffers_);
+    auto result = port::open(config.id, config.device, size(), *buffers_, config.mtu);
     if (!result) {
       spdlog::error("port {}: {}", config.name, result.error().message);
       return unexpected{submit_error::no_device};

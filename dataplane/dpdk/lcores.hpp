@@ -32,6 +32,9 @@ class lcore_loop;
 
 enum class polling : std::uint8_t { adaptive, busy };
 
+/// For each lcore: what the rings of a PCI card hold, in and out.
+inline constexpr unsigned buffers_of_a_card = 4096;
+
 struct lcore_config {
   /// Thread name, and part of DPDK's names.
   std::string name = "lcore0";

@@ -27,7 +27,7 @@ constexpr std::uint16_t ring_frames = 2048;
 
 /// A Toeplitz key of one repeated word gives both directions of a connection one hash (Woo and Park, 2012).
 constexpr auto symmetric_rss_key = [] {
-  std::array<std::uint8_t, 40> out{};
+  std::array<std::uint8_t, 255> out{};
   for (std::size_t i = 0; i < out.size(); ++i)
     out[i] = i % 2 == 0 ? 0x6d : 0x5a;
   return out;
@@ -71,36 +71,40 @@ unexpected<port_open_error> failure(port_open_error::code what, std::string mess
 } // namespace
 
 expected<std::unique_ptr<port>, port_open_error> port::open(port_id id, const std::string& device, std::size_t lcores,
-                                                            rte_mempool& buffers) {
+                                                            rte_mempool& buffers, std::uint16_t mtu) {
   const auto colon = device.find(':');
   const auto driver = device.substr(0, colon);
   const auto rest = colon == std::string::npos ? std::string{} : device.substr(colon + 1);
   const auto number = std::to_string(id);
-  std::string vdev, arguments;
+  std::string name, arguments;
   if (driver == "af_packet") {
     if (if_nametoindex(rest.c_str()) == 0)
       return failure(port_open_error::code::no_such_interface, "there is no interface \"" + rest + "\" here");
-    vdev = "net_af_packet" + number;
+    name = "net_af_packet" + number;
     arguments = "iface=" + rest + ",framecnt=" + std::to_string(ring_frames);
   } else if (driver == "tap") {
-    vdev = "net_tap" + number;
+    name = "net_tap" + number;
     arguments = "iface=" + rest;
-  } else if (driver == "vdev") {
+  } else if (driver == "vdev" || driver == "pci") {
     const auto comma = rest.find(',');
-    vdev = rest.substr(0, comma);
+    name = rest.substr(0, comma);
     arguments = comma == std::string::npos ? std::string{} : rest.substr(comma + 1);
   } else
     return failure(port_open_error::code::unknown_driver,
-                   "device \"" + device + "\" is not af_packet:IFACE, tap:IFACE or vdev:ARGUMENTS");
+                   "device \"" + device + "\" is not af_packet:IFACE, tap:IFACE, pci:CARD or vdev:ARGUMENTS");
 
-  std::unique_ptr<port> made{new port{id, vdev, driver == "tap"}};
-  if (const int error = rte_eal_hotplug_add("vdev", vdev.c_str(), arguments.c_str()); error != 0)
+  std::unique_ptr<port> made{new port{id, name, driver == "tap", driver == "pci"}};
+  // A card is there since the start, unless it was closed.
+  const bool is_there = made->is_card_ && rte_eth_dev_get_port_by_name(name.c_str(), &made->ethdev_) == 0;
+  if (const int error =
+          is_there ? 0 : rte_eal_hotplug_add(made->is_card_ ? "pci" : "vdev", name.c_str(), arguments.c_str());
+      error != 0)
     return failure(port_open_error::code::driver_refused,
                    "DPDK refused device \"" + device + "\": " + rte_strerror(-error));
-  made->is_plugged_ = true;
-  if (!made->start(lcores, buffers))
+  made->is_plugged_ = !made->is_card_;
+  if (const int error = made->start(lcores, buffers, mtu); error != 0)
     return failure(port_open_error::code::driver_refused,
-                   "device \"" + device + "\" can't be started: " + rte_strerror(rte_errno));
+                   "device \"" + device + "\" can't be started: " + rte_strerror(-error));
   if (driver == "af_packet")
     made->take_over(rest);
   else if (made->is_tap_)
@@ -111,6 +115,9 @@ expected<std::unique_ptr<port>, port_open_error> port::open(port_id id, const st
 void port::take_over(const std::string& interface) {
   const auto index = if_nametoindex(interface.c_str());
   wake_descriptor_ = packet_socket_of(index);
+  // A real card passes on only the groups that somebody has joined, and the kernel has no address here.
+  const packet_mreq groups{static_cast<int>(index), PACKET_MR_ALLMULTI, 0, {}};
+  (void)setsockopt(wake_descriptor_, SOL_PACKET, PACKET_ADD_MEMBERSHIP, &groups, sizeof groups);
   const int on = 1; // what the kernel sends there has not been received
   (void)setsockopt(wake_descriptor_, SOL_PACKET, PACKET_IGNORE_OUTGOING, &on, sizeof on);
   discard_waiting();
@@ -135,10 +142,16 @@ std::uint64_t port::take_missed() noexcept {
   return news;
 }
 
-bool port::start(std::size_t lcores, rte_mempool& buffers) {
+int port::start(std::size_t lcores, rte_mempool& buffers, std::uint16_t mtu) {
   rte_eth_dev_info about{};
-  if (rte_eth_dev_get_port_by_name(vdev_.c_str(), &ethdev_) != 0 || rte_eth_dev_info_get(ethdev_, &about) != 0)
-    return false;
+  if (rte_eth_dev_get_port_by_name(name_.c_str(), &ethdev_) != 0 || rte_eth_dev_info_get(ethdev_, &about) != 0)
+    return -ENODEV;
+  if (is_card_) {
+    rte_eth_dev_owner owner{0, "glocal"};
+    if (rte_eth_dev_owner_new(&owner.id) != 0 || rte_eth_dev_owner_set(ethdev_, &owner) != 0)
+      return -EBUSY; // another port has it
+    is_plugged_ = true;
+  }
   lcores_ = lcores;
   // A tap's queues each want an interrupt and a signal of their own; the software stage spreads what comes by one.
   const bool spreads = lcores > 1 && !is_tap_ && (about.flow_type_rss_offloads & RTE_ETH_RSS_IP) != 0 &&
@@ -148,23 +161,37 @@ bool port::start(std::size_t lcores, rte_mempool& buffers) {
   auto key = symmetric_rss_key;
   rte_eth_conf configuration{};
   configuration.intr_conf.rxq = is_tap_ ? 1 : 0;
+  if (is_card_) // with room for a VLAN tag
+    configuration.rxmode.mtu = std::min<std::uint32_t>(mtu + RTE_VLAN_HLEN, about.max_mtu);
   configuration.txmode.offloads = about.tx_offload_capa & RTE_ETH_TX_OFFLOAD_IPV4_CKSUM;
   offloads_checksum_ = configuration.txmode.offloads != 0;
   if (spreads) {
     configuration.rxmode.mq_mode = RTE_ETH_MQ_RX_RSS;
     configuration.rx_adv_conf.rss_conf.rss_hf = about.flow_type_rss_offloads & RTE_ETH_RSS_IP;
-    if (about.hash_key_size == key.size()) {
+    if (about.hash_key_size != 0) {
       configuration.rx_adv_conf.rss_conf.rss_key = key.data();
-      configuration.rx_adv_conf.rss_conf.rss_key_len = static_cast<std::uint8_t>(key.size());
+      configuration.rx_adv_conf.rss_conf.rss_key_len = about.hash_key_size;
     }
   }
-  if (rte_eth_dev_configure(ethdev_, count, count, &configuration) != 0)
-    return false;
-  for (std::uint16_t i = 0; i < count; ++i)
-    if (rte_eth_rx_queue_setup(ethdev_, i, ring_frames, SOCKET_ID_ANY, nullptr, &buffers) != 0 ||
-        rte_eth_tx_queue_setup(ethdev_, i, ring_frames, SOCKET_ID_ANY, nullptr) != 0)
-      return false;
-  return rte_eth_dev_start(ethdev_) == 0;
+  auto error = rte_eth_dev_configure(ethdev_, count, count, &configuration);
+  auto rx_frames = ring_frames, tx_frames = ring_frames;
+  if (error == 0)
+    error = rte_eth_dev_adjust_nb_rx_tx_desc(ethdev_, &rx_frames, &tx_frames);
+  for (std::uint16_t i = 0; i < count && error == 0; ++i) {
+    error = rte_eth_rx_queue_setup(ethdev_, i, rx_frames, SOCKET_ID_ANY, nullptr, &buffers);
+    if (error == 0)
+      error = rte_eth_tx_queue_setup(ethdev_, i, tx_frames, SOCKET_ID_ANY, nullptr);
+  }
+  if (error == 0)
+    error = rte_eth_dev_start(ethdev_);
+  if (error == 0 && is_card_) // neighbour solicitations go to groups (RFC 4861, 7.2.1)
+    (void)rte_eth_allmulticast_enable(ethdev_);
+  return error;
+}
+
+bool port::has_link() const noexcept {
+  rte_eth_link link{};
+  return !is_card_ || rte_eth_link_get_nowait(ethdev_, &link) != 0 || link.link_status == RTE_ETH_LINK_UP;
 }
 
 tx_way port::way_out(std::size_t lcore) noexcept {
@@ -189,7 +216,7 @@ port::~port() {
     return;
   (void)rte_eth_dev_stop(ethdev_);
   (void)rte_eth_dev_close(ethdev_);
-  (void)rte_eal_hotplug_remove("vdev", vdev_.c_str());
+  (void)rte_eal_hotplug_remove(is_card_ ? "pci" : "vdev", name_.c_str());
 }
 
 mac_address port::mac() const noexcept {

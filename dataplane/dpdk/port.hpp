@@ -4,6 +4,7 @@
 //
 // Device words: `af_packet:IFACE` takes frames from an existing interface, `tap:IFACE` makes a new one, `vdev:ARGS` is
 // any other virtual device in the words of DPDK's --vdev, as `vdev:net_null0` or `vdev:net_pcap0,rx_pcap=a.pcap`.
+// `pci:CARD` is one of eal_config::cards.
 //
 // Sleeping until a frame comes: net_tap gives its descriptor as the rx interrupt. net_af_packet has none, but its rx
 // ring belongs to an AF_PACKET socket of this process, which epoll can wait on: readable exactly while a frame is in
@@ -51,7 +52,8 @@ class port {
 public:
   /// @param lcores that will use it. @param buffers where received frames go; outlives the port.
   [[nodiscard]] static expected<std::unique_ptr<port>, port_open_error> open(port_id id, const std::string& device,
-                                                                             std::size_t lcores, rte_mempool& buffers);
+                                                                             std::size_t lcores, rte_mempool& buffers,
+                                                                             std::uint16_t mtu = max_port_mtu);
   port(const port&) = delete;
   port& operator=(const port&) = delete;
   /// Stops, closes and unplugs. REQUIRES: no lcore uses it any more.
@@ -71,6 +73,8 @@ public:
   [[nodiscard]] bool enable_promiscuous() noexcept;
   /// Of the only queue: readable while frames wait; -1 when the port has to be polled.
   [[nodiscard]] int wake_descriptor() const noexcept { return wake_descriptor_; }
+  /// A card takes seconds for it after its start; others have it. Cost: a look at the device.
+  [[nodiscard]] bool has_link() const noexcept;
   /// Whether it fills in checksums of IPv4 headers that it sends.
   [[nodiscard]] bool offloads_checksum() const noexcept { return offloads_checksum_; }
 
@@ -88,16 +92,18 @@ public:
   [[nodiscard]] const std::optional<kernel_count>& count_at_start() const noexcept { return count_at_start_; }
 
 private:
-  port(port_id id, std::string vdev, bool is_tap) : id_{id}, vdev_{std::move(vdev)}, is_tap_{is_tap} {}
+  port(port_id id, std::string name, bool is_tap, bool is_card)
+      : id_{id}, name_{std::move(name)}, is_tap_{is_tap}, is_card_{is_card} {}
   /// Of `af_packet`, once it is started.
   void take_over(const std::string& interface);
   /// A packet socket hears every interface of its namespace until it is bound: what waits by now is not this port's.
   void discard_waiting();
-  [[nodiscard]] bool start(std::size_t lcores, rte_mempool& buffers);
+  /// 0, or a negative errno.
+  [[nodiscard]] int start(std::size_t lcores, rte_mempool& buffers, std::uint16_t mtu);
 
   port_id id_;
-  std::string vdev_;
-  bool is_tap_;
+  std::string name_;
+  bool is_tap_, is_card_;
   std::uint16_t ethdev_ = 0;
   std::size_t lcores_ = 1, queues_ = 1;
   /// Of the only way out, while several lcores use it.

@@ -64,6 +64,7 @@ dataplane::lcore_config lcore_config_of(const cluster_config& config, const node
   dataplane::lcore_config out;
   out.poll = config.poll == poll_mode::busy ? dataplane::polling::busy : dataplane::polling::adaptive;
   out.lcores = self.lcores;
+  out.buffers += dataplane::buffers_of_a_card * static_cast<unsigned>(cards_of(edge_ports_of(config, self)).size());
   out.tables = switch_tables_of(config);
   out.tables.awaits_rules = true;
   out.tables.file = {(run_dir / (self.name + ".flows")).string(),
@@ -392,10 +393,20 @@ runtime::child_spec daemon::parts::xtr_child() {
 }
 
 expected<void, std::string> daemon::parts::start_lcore() {
+  const auto cards = cards_of(edge_ports_of(config, self));
+  const auto memory_mb = memory_besides_buffers_mb + buffers_mb * self.lcores * static_cast<unsigned>(1 + cards.size());
   auto eal = dataplane::eal::start(
-      {.name = "glocal-" + self.name, .memory_mb = memory_besides_buffers_mb + buffers_mb * self.lcores});
+      {.name = "glocal-" + self.name, .memory_mb = memory_mb, .huge_pages = !cards.empty(), .cards = cards});
   if (!eal)
-    return unexpected{std::string{"DPDK could not be started; what it printed says why"}};
+    return unexpected{"DPDK could not be started; what it printed says why" +
+                      (cards.empty() ? ""
+                                     : ". This edge's cards need " + std::to_string(memory_mb) +
+                                           " MiB of free huge pages (sysctl vm.nr_hugepages)")};
+  for (const auto& card : cards)
+    if (!(*eal)->drives(card))
+      return unexpected{
+          "DPDK can't drive the card " + card +
+          ": it is not there, in use, or still the kernel's; see dpdk-devbind.py --status, and --bind vfio-pci"};
   environment = std::move(*eal);
   auto wake = [actors = directory, agent = actors::edge_names::switch_agent(self.name)] {
     if (const auto actor = actors->find(agent))
