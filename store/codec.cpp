@@ -1,6 +1,7 @@
 #include "store/codec.hpp"
 
 #include "store/codec_parts.hpp"
+#include "store/shared_records.hpp"
 
 namespace glocal::store {
 namespace {
@@ -178,23 +179,33 @@ bytes encode(const watch_cancel& value) {
   return message.finish();
 }
 
-bytes encode(const watch_events& value) {
-  std::size_t payload = 0;
-  for (const auto& record : value.records)
-    payload += payload_bytes(record.entry);
-  message_builder message{value.records.size(), payload};
-  auto root = message.initRoot<wire::WatchEvents>();
-  root.setSubscription(value.subscription);
-  root.setSequence(value.sequence);
-  auto list = root.initRecords(static_cast<unsigned>(value.records.size()));
-  for (unsigned i = 0; i < list.size(); ++i) {
-    const auto& record = value.records[i];
-    list[i].setSlot(record.slot);
-    list[i].setRevision(record.at);
-    list[i].setKind(static_cast<std::uint8_t>(record.what));
-    fill(list[i].initEntry(), record.entry);
+bytes encode(subscription_id subscription, std::uint64_t sequence, std::span<const shared_records> parts) {
+  std::size_t count = 0, payload = 0;
+  for (const auto& part : parts) {
+    count += part.records.size();
+    for (const auto& record : part.records)
+      payload += payload_bytes(record.entry);
   }
+  message_builder message{count, payload};
+  auto root = message.initRoot<wire::WatchEvents>();
+  root.setSubscription(subscription);
+  root.setSequence(sequence);
+  auto list = root.initRecords(static_cast<unsigned>(count));
+  unsigned next = 0;
+  for (const auto& part : parts)
+    for (const auto& record : part.records) {
+      auto out = list[next++];
+      out.setSlot(record.slot);
+      out.setRevision(record.at);
+      out.setKind(static_cast<std::uint8_t>(record.what));
+      fill(out.initEntry(), record.entry);
+    }
   return message.finish();
+}
+
+bytes encode(const watch_events& value) {
+  const shared_records all{nullptr, value.records};
+  return encode(value.subscription, value.sequence, {&all, 1});
 }
 
 bytes encode(const watch_progress& value) {

@@ -99,6 +99,7 @@ void store_node::ask_next_slot() {
 }
 
 void store_node::handle(store::slot_id slot, store::publish_action& action) {
+  const auto records = std::make_shared<const std::vector<store::watch_record>>(std::move(action.records));
   for (const auto id : action.subscriptions) {
     const auto at = streams_.find(id);
     if (at == streams_.end())
@@ -108,7 +109,7 @@ void store_node::handle(store::slot_id slot, store::publish_action& action) {
       asked_.reset();
       // Most of the time is for those who write: one slot after the other left them 9,000 of 20,000 writes a second.
       const auto rest = std::min<store::timestamp::duration>(4 * (now() - asked_at_), tick_period);
-      if (action.records.size() > store_messages::slot_status::few_rows) {
+      if (records->size() > store_messages::slot_status::few_rows) {
         asks_again_ = now() + rest;
         delayed_send(this, rest + std::chrono::milliseconds{1}, flush_atom_v);
       }
@@ -117,7 +118,7 @@ void store_node::handle(store::slot_id slot, store::publish_action& action) {
       watchers_.at(each.client).ready.push_back(id);
       dirty_.insert(each.client);
     }
-    each.waiting.add(id == action.subscriptions.back() ? std::exchange(action.records, {}) : action.records);
+    each.waiting.add({records, *records});
     if (each.waiting.overflows())
       end_stream(id);
   }
@@ -143,8 +144,8 @@ void store_node::send_records(const std::string& client, watcher& to) {
     if (at == streams_.end() || at->second.waiting.empty() || held_.contains(id))
       continue;
     auto& each = at->second;
-    auto events = frame(frame_kind::watch_events,
-                        store::watch_events{each.subscription, ++each.sequence, each.waiting.take_frame()});
+    auto events = runtime::make_message(static_cast<std::uint16_t>(frame_kind::watch_events),
+                                        store::encode(each.subscription, ++each.sequence, each.waiting.take_frame()));
     to.sent_bytes += runtime::flow_cost(events.view().size());
     runtime::cast(this, transport_, {client, std::string{store_client_name}}, std::move(events));
     if (!each.waiting.empty())

@@ -1,10 +1,9 @@
 #pragma once
 // The records of one stream that are still to be sent, taken in frames. Pure value.
 
-#include "store/slot_events.hpp"
+#include "store/few.hpp"
+#include "store/shared_records.hpp"
 
-#include <algorithm>
-#include <iterator>
 #include <vector>
 
 namespace glocal::actors {
@@ -16,37 +15,32 @@ public:
   /// A client that is behind by more changes has to resume.
   static constexpr std::size_t most_behind_bytes = std::size_t{16} << 20;
 
-  /// Whether these are what a slot begins with: its snapshot, or what was missed.
-  [[nodiscard]] static bool is_beginning(const std::vector<store::watch_record>& records) noexcept {
+  /// REQUIRES: there are some.
+  void add(store::shared_records part) {
     using kind = store::watch_record::kind;
-    return !records.empty() && (records.back().what == kind::snapshot_end || records.back().what == kind::resumed);
-  }
-
-  void add(std::vector<store::watch_record> records) {
     const auto before = bytes_;
-    for (const auto& record : records)
+    for (const auto& record : part.records)
       bytes_ += size_of(record);
-    if (is_beginning(records))
+    if (const auto last = part.records.back().what; last == kind::snapshot_end || last == kind::resumed)
       beginning_bytes_ += bytes_ - before;
-    if (records_.empty())
-      records_ = std::move(records);
-    else
-      std::ranges::move(records, std::back_inserter(records_));
+    parts_.push_back(std::move(part));
   }
 
-  [[nodiscard]] std::vector<store::watch_record> take_frame() {
-    auto end = records_.begin() + taken_;
-    const auto begin = end;
-    for (const auto before = bytes_; end != records_.end() && before - bytes_ < frame_bytes; ++end)
-      bytes_ -= size_of(*end);
-    std::vector<store::watch_record> out(std::make_move_iterator(begin), std::make_move_iterator(end));
-    taken_ = end - records_.begin();
-    if (empty()) {
-      *this = {};
-    } else if (2 * taken_ > std::ssize(records_)) {
-      records_.erase(records_.begin(), end);
-      taken_ = 0;
+  [[nodiscard]] std::vector<store::shared_records> take_frame() {
+    std::vector<store::shared_records> out;
+    const auto left = bytes_ > frame_bytes ? bytes_ - frame_bytes : 0;
+    while (bytes_ > left) {
+      auto& first = *parts_.begin();
+      std::size_t count = 0;
+      while (count < first.records.size() && bytes_ > left)
+        bytes_ -= size_of(first.records[count++]);
+      out.push_back({first.owner, first.records.first(count)});
+      first.records = first.records.subspan(count);
+      if (first.records.empty())
+        parts_.pop_front();
     }
+    if (empty())
+      *this = {};
     return out;
   }
 
@@ -58,9 +52,8 @@ private:
   /// 128: what Cap'n Proto adds.
   static std::size_t size_of(const store::watch_record& record) noexcept { return payload_bytes(record.entry) + 128; }
 
-  std::vector<store::watch_record> records_;
-  std::ptrdiff_t taken_ = 0;
-  /// All that waits; and of beginnings, what came since nothing did.
+  store::few_queue<store::shared_records> parts_;
+  /// All that waits; and of what slots begin with (snapshots, or what was missed), how much came since nothing did.
   std::size_t bytes_ = 0, beginning_bytes_ = 0;
 };
 

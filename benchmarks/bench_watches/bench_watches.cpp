@@ -1,8 +1,8 @@
 // What watches cost a store node: memory for as many keys, each watched for itself; and messages, bytes and processor
 // time where every edge watches the digests of all VNF classes, which change once a second.
 //
-// A real store node in this process, its disks in memory, behind the transport's frames. Who watches only counts what
-// comes, so that what is measured is the node.
+// A real store node in this process, its disks in memory, behind the transport's frames. Who watches counts what
+// comes, and all has to; the time that takes is not the node's.
 
 #include "actors/store/actor_store.hpp"
 #include "actors/store/frames.hpp"
@@ -22,12 +22,12 @@
 #include <atomic>
 #include <chrono>
 #include <cstdio>
+#include <ctime>
 #include <future>
 #include <stdexcept>
 #include <thread>
 
 #include <malloc.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 using namespace glocal;
@@ -44,13 +44,10 @@ constexpr std::size_t most_under_way = 256;
 /// Ten candidates with load and latency.
 constexpr std::size_t digest_bytes = 640;
 
-double processor_seconds() {
-  rusage used{};
-  ::getrusage(RUSAGE_SELF, &used);
-  const auto seconds = [](const timeval& time) {
-    return static_cast<double>(time.tv_sec) + static_cast<double>(time.tv_usec) / 1e6;
-  };
-  return seconds(used.ru_utime) + seconds(used.ru_stime);
+double processor_seconds(clockid_t of = CLOCK_PROCESS_CPUTIME_ID) {
+  timespec used{};
+  ::clock_gettime(of, &used);
+  return static_cast<double>(used.tv_sec) + static_cast<double>(used.tv_nsec) / 1e9;
 }
 
 std::uint64_t memory_in_use() {
@@ -60,8 +57,16 @@ std::uint64_t memory_in_use() {
 
 struct tally {
   std::atomic<std::uint64_t> frames{0}, bytes{0}, marks{0};
-  /// Changes told to the first watch: what each of them is told.
-  std::atomic<std::uint64_t> changes{0};
+  /// Told to all watches together: what they begin with, and changes.
+  std::atomic<std::uint64_t> rows{0};
+  /// Of processor time, to read them.
+  std::atomic<double> seconds{0};
+
+  void await_rows(std::uint64_t count) const {
+    for (const auto until = std::chrono::steady_clock::now() + patience; rows < count; std::this_thread::sleep_for(1ms))
+      if (std::chrono::steady_clock::now() > until)
+        throw std::runtime_error{"watchers were told " + std::to_string(rows) + " rows of " + std::to_string(count)};
+  }
 };
 
 /// Opens watches at the node, and counts what it is told.
@@ -82,10 +87,11 @@ public:
         ++told_.marks;
         return;
       }
-      // The others' are the same, and to read them all would be measured as the node's work.
-      if (const auto events = store::decode_watch_events(message.view()); events && events->subscription == 1)
-        told_.changes += static_cast<std::uint64_t>(
-            std::ranges::count(events->records, store::watch_record::kind::put, &store::watch_record::what));
+      const auto began = processor_seconds(CLOCK_THREAD_CPUTIME_ID);
+      if (const auto events = store::decode_watch_events(message.view()))
+        told_.rows += static_cast<std::uint64_t>(
+            std::ranges::count_if(events->records, [](const auto& each) { return !each.entry.key.empty(); }));
+      told_.seconds += processor_seconds(CLOCK_THREAD_CPUTIME_ID) - began;
     }};
   }
 
@@ -238,10 +244,12 @@ nlohmann::json watched_keys(std::size_t keys) {
   }
   const auto before = memory_in_use();
   it.watch(std::move(wanted));
+  it.told.await_rows(keys);
   const auto after = memory_in_use();
   const auto told = it.told.frames.load();
   const auto begin = std::chrono::steady_clock::now();
   it.write(table::user, keys, 100, 'b');
+  it.told.await_rows(2 * keys);
   const std::chrono::duration<double> took = std::chrono::steady_clock::now() - begin;
   return {{"watched_keys", keys},
           {"memory_mb", static_cast<double>(after - std::min(before, after)) / 1e6},
@@ -260,23 +268,24 @@ nlohmann::json watched_digests(std::size_t edges, std::size_t digests, std::size
   for (std::size_t edge = 0; edge < edges; ++edge)
     wanted.push_back({edge + 1, table::digests, "", {}, all});
   it.watch(std::move(wanted));
-  std::this_thread::sleep_for(1s); // what the edges begin with is no part of what follows
-  const auto frames = it.told.frames.load(), bytes = it.told.bytes.load(), changes = it.told.changes.load();
-  const auto used = processor_seconds();
-  auto next = std::chrono::steady_clock::now();
+  it.told.await_rows(edges * digests); // what the edges begin with is no part of what follows
+  const auto frames = it.told.frames.load(), bytes = it.told.bytes.load();
+  const auto used = processor_seconds() - it.told.seconds;
+  const auto begin = std::chrono::steady_clock::now();
+  auto next = begin;
   for (std::size_t second = 0; second < seconds; ++second) {
     it.write(table::digests, digests, digest_bytes, static_cast<char>('b' + second % 20));
     std::this_thread::sleep_until(next += 1s);
   }
-  const auto per_second = [&](auto now, auto before) {
-    return static_cast<double>(now - before) / static_cast<double>(seconds);
-  };
+  it.told.await_rows(edges * digests * (1 + seconds));
+  const std::chrono::duration<double> took = std::chrono::steady_clock::now() - begin;
+  const auto per_second = [&](auto now, auto before) { return static_cast<double>(now - before) / took.count(); };
   return {{"edges", edges},
           {"digests", digests},
-          {"changes_per_s_an_edge", per_second(it.told.changes.load(), changes)},
+          {"changes_per_s_an_edge", per_second(digests * seconds, 0U)},
           {"frames_per_s", per_second(it.told.frames.load(), frames)},
           {"mb_per_s", per_second(it.told.bytes.load(), bytes) / 1e6},
-          {"cores", per_second(processor_seconds(), used)}};
+          {"cores", per_second(processor_seconds() - it.told.seconds, used)}};
 }
 
 } // namespace
