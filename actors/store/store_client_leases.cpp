@@ -52,7 +52,7 @@ caf::response_promise store_client::lease(const messages::lease& request) {
       running->ttl = known->second.ttl;
     }
   }
-  for (store::slot_id slot = 0; slot < routes_.size(); ++slot)
+  for (store::slot_id slot = 0; slot < settings_.ring->slot_count(); ++slot)
     running->missing.insert(slot);
   lease_round(running);
   return promise;
@@ -114,7 +114,7 @@ void store_client::settle(lease_call& lease) {
     leases_.erase(id);
   else if (reply && lease.action == store::lease_action::grant)
     leases_[id] = {lease.ttl, lease.sent};
-  lease.promise.deliver(messages::leased{std::move(reply)});
+  lease.promise.deliver(messages::leased{reply});
 }
 
 /// The node was started, or became primary, after the lease was granted.

@@ -97,7 +97,7 @@ void store_node::on_placed(const messages::placed& decided) {
   if (!ready_)
     return;
   shard_inputs inputs(shards_.size());
-  for (store::slot_id slot = 0; slot < states_.size(); ++slot) {
+  for (store::slot_id slot = 0; slot < settings_.ring->slot_count(); ++slot) {
     if (holds(slot))
       inputs[shard_of(slot)].events.push_back({slot, placement_of(slot)});
     else
@@ -109,7 +109,7 @@ void store_node::on_placed(const messages::placed& decided) {
 caf::response_promise store_node::on_views(const messages::views_request& asked) {
   auto promise = make_response_promise();
   std::set<store::slot_id> open{asked.fresh.begin(), asked.fresh.end()};
-  for (store::slot_id slot = 0; slot < views_.size(); ++slot)
+  for (store::slot_id slot = 0; slot < settings_.ring->slot_count(); ++slot)
     if (!views_[slot] || views_[slot]->version == 0)
       open.insert(slot);
   if (open.empty()) {

@@ -202,7 +202,8 @@ private:
     while (next_ < count_ && part.size() < batch)
       part.push_back(make_(next_++));
     ++under_way_;
-    store_.execute(std::move(part), [this, count = part.size()](const auto& results) {
+    const auto count = part.size();
+    store_.execute(std::move(part), [this, count](const auto& results) {
       --under_way_;
       if (!results)
         missing_ += count;
@@ -277,6 +278,7 @@ load_result run_store(test::store_processes& cluster, const load_plan& plan) {
   for (std::size_t i = 0; i < cluster.size(); ++i)
     processes.emplace_back("s" + std::to_string(i + 1), cluster.at(i).pid());
   std::vector<double> cpu;
+  cpu.reserve(processes.size());
   for (const auto& [name, pid] : processes)
     cpu.push_back(cpu_seconds(pid));
   const auto shared = std::make_shared<loader::shared>();
