@@ -19,7 +19,7 @@ class lease_book {
 public:
   /// Makes the lease or gives it `ttl` from `now`.
   const lease_grant& grant(lease_id id, std::chrono::milliseconds ttl, timestamp now);
-  /// False when it is not there: it ran out, or this node never knew it.
+  /// False when its time is over, or this node never knew it.
   [[nodiscard]] bool renew(lease_id id, timestamp now);
   void revoke(lease_id id) { leases_.erase(id); }
 

@@ -45,7 +45,7 @@ public:
   virtual void grant_lease(lease_id id, std::chrono::milliseconds ttl, done_callback done) = 0;
   /// @error no_such_lease: it ran out somewhere, so entries may be gone: grant it again and write them again.
   virtual void renew_lease(lease_id id, done_callback done) = 0;
-  /// Erases all that hangs on it, now.
+  /// No operation finds what hung on it any more; of many rows watchers hear little by little.
   virtual void revoke_lease(lease_id id, done_callback done) = 0;
 
   // One operation each, over execute().

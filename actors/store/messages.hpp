@@ -91,7 +91,7 @@ struct watch_close {
   caf::actor_id watcher = 0;
   store::watch_id id = 0;
 };
-/// The watcher has enough for now: after what is on its way nothing comes for store::watch_hold_time.
+/// The watcher wants a pause: after what is on its way nothing comes for store::watch_hold_time.
 struct watch_hold {
   caf::actor_id watcher = 0;
   store::watch_id id = 0;
