@@ -67,6 +67,8 @@ struct attachment_config {
   std::vector<ip_prefix> prefixes;
   /// EIDs of other attachments whose hosts may appear here, and keep their addresses, flows and chains.
   std::vector<ip_prefix> roaming;
+  /// Routers to the prefixes beyond the gateways' subnets; at most one per IP version. Without, all is on the link.
+  std::vector<ip_address> via;
   std::uint16_t mtu = 1500;
   /// Set on one machine; absent when `interface` names a real device.
   std::optional<host_config> host;
@@ -151,6 +153,10 @@ struct flow_settings {
   std::chrono::milliseconds hold_timeout{2'000};
   /// New flows a second that a port, and all ports of a tenant at an edge, may have decided; 0: no bound.
   std::uint32_t new_flows_per_port = 20'000, new_flows_per_tenant = 50'000;
+  /// Hosts and routers on the links of an edge whose MAC addresses it keeps.
+  std::uint32_t neighbours = 65'536;
+  /// Service function paths that the flows of an edge are on at once.
+  std::uint32_t paths = 65'536;
 };
 
 /// How lcores wait for packets: block when idle, or spin.

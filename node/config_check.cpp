@@ -354,6 +354,19 @@ private:
                       "the gateway's subnet " + to_string(gateway.subnet()) + " is not in the attachment's prefixes",
                       "add it to 'prefixes'");
     }
+    for (std::size_t k = 0; k < attachment.via.size(); ++k) {
+      const auto& router = attachment.via[k];
+      if (router.is_unspecified())
+        continue;
+      const auto is_beside = [&](const auto& gateway) {
+        return gateway.address.is_unspecified() || (gateway.address != router && gateway.subnet().contains(router));
+      };
+      if (std::ranges::none_of(attachment.gateways, is_beside))
+        report_.error(at({"via", k}), to_string(router) + " is no neighbour of the edge on this attachment",
+                      "write the router's own address in a gateway's subnet");
+      else if (&*std::ranges::find(attachment.via, router.family, &ip_address::family) != &router)
+        report_.error(at({"via", k}), "a second router of one IP version", "keep one for IPv4 and one for IPv6");
+    }
     if (attachment.gateways.empty())
       report_.error(at({"gateway"}), "an attachment needs a gateway",
                     "write an address of the edge, for example 10.1.0.1/24");

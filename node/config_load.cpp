@@ -94,7 +94,7 @@ private:
   void flow(const value& v, flow_settings& out) {
     if (!keys(v, "flow",
               {"key", "exact_match", "idle_timeout", "hard_timeout", "closed_linger", "capacity", "when_full",
-               "hold_timeout", "new_flows_per_port", "new_flows_per_tenant"},
+               "hold_timeout", "new_flows_per_port", "new_flows_per_tenant", "neighbours", "paths"},
               {}))
       return;
     with(v, "key", [&](auto& e) {
@@ -109,6 +109,8 @@ private:
     with(v, "idle_timeout", [&](auto& e) { duration(e, "idle_timeout", 1s, 24h, out.idle_timeout); });
     with(v, "closed_linger", [&](auto& e) { duration(e, "closed_linger", 100ms, 1h, out.closed_linger); });
     with(v, "capacity", [&](auto& e) { number(e, "capacity", 16, 1u << 24, out.capacity); });
+    with(v, "neighbours", [&](auto& e) { number(e, "neighbours", 2048, 1u << 22, out.neighbours); });
+    with(v, "paths", [&](auto& e) { number(e, "paths", 4096, 1u << 20, out.paths); });
     with(v, "hold_timeout", [&](auto& e) { duration(e, "hold_timeout", 10ms, 60s, out.hold_timeout); });
     const auto rate = [&](const char* key, std::uint32_t& to) {
       with(v, key, [&](auto& e) { number(e, key, 0, greatest_flow_rate, to); });
@@ -200,7 +202,8 @@ private:
   }
 
   void attachment(const value& v, attachment_config& out) {
-    if (!keys(v, "an attachment", {"name", "tenant", "gateway", "prefixes", "roaming", "mtu", "host", "interface"},
+    if (!keys(v, "an attachment",
+              {"name", "tenant", "gateway", "prefixes", "via", "roaming", "mtu", "host", "interface"},
               {"name", "gateway"}))
       return;
     with(v, "name", [&](auto& e) { name(e, out.name); });
@@ -208,6 +211,7 @@ private:
     with(v, "gateway",
          [&](auto& e) { one_or_list(e, "gateway", out.gateways, [&](auto& g, auto& to) { sized_address(g, to); }); });
     with(v, "prefixes", [&](auto& e) { list(e, "prefixes", out.prefixes, [&](auto& p, auto& to) { prefix(p, to); }); });
+    with(v, "via", [&](auto& e) { one_or_list(e, "via", out.via, [&](auto& a, auto& to) { address(a, to); }); });
     with(v, "roaming", [&](auto& e) { list(e, "roaming", out.roaming, [&](auto& p, auto& to) { prefix(p, to); }); });
     if (tree_.find(v, "prefixes") == nullptr)
       for (const auto& gateway : out.gateways)

@@ -29,6 +29,8 @@ dataplane::switch_config switch_tables_of(const cluster_config& config) noexcept
   out.when_full = config.flow.evicts ? eviction::oldest : eviction::refuse;
   out.hard_timeout = config.flow.hard_timeout;
   out.flows = config.flow.capacity;
+  out.neighbours = config.flow.neighbours;
+  out.paths = config.flow.paths;
   out.idle_timeout = config.flow.idle_timeout;
   out.closed_linger = config.flow.closed_linger;
   out.hold_timeout = config.flow.hold_timeout + hold_grace;
@@ -55,6 +57,8 @@ std::vector<runtime::child_spec> edge_children(edge_surroundings in) {
     settings.node = here->self.name;
     settings.ports = here->ports.ports;
     settings.projection = here->config.flow.key;
+    // The rest is for those that are being asked about.
+    settings.most_paths = here->config.flow.paths - here->config.flow.paths / 8;
     settings.attachments = here->ports.attachments;
     settings.decision_deadline = here->config.flow.hold_timeout;
     settings.traces = here->traces;

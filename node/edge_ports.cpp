@@ -54,6 +54,8 @@ edge_ports edge_ports_of(const cluster_config& config, const node_config& self) 
     port.kind = port_kind::attachment;
     port.device = device_of(attachment_interface(config, self.name, attachment.name));
     port.addresses = attachment.gateways;
+    for (const auto& router : attachment.via)
+      (router.is_v4() ? port.via_v4 : port.via_v6) = router;
     port.tenant = attachment.tenant;
     port.mtu = attachment.mtu;
     port.roaming = roaming_at(config, attachment);

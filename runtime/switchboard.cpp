@@ -30,7 +30,7 @@ private:
 
 std::shared_ptr<switchboard> switchboard::make(caf::actor_system& system, const transport_identity& self,
                                                std::shared_ptr<directory> actors, const transport_limits& limits) {
-  const std::shared_ptr<switchboard> out{new switchboard{system, self, std::move(actors), limits}};
+  std::shared_ptr<switchboard> out{new switchboard{system, self, std::move(actors), limits}};
   out->context_.owner = out;
   caf::actor_config config;
   out->requests_ = caf::actor_cast<caf::actor>(caf::make_actor<request_port, caf::strong_actor_ptr>(

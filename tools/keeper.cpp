@@ -110,7 +110,7 @@ int keep_running(const keeper_options& options, const std::function<int()>& prog
         restarts.size() <= options.max_restarts &&
         std::find(options.final_statuses.begin(), options.final_statuses.end(), status) == options.final_statuses.end();
     options.on_failure(status, again);
-    if (!again || !pause_for(options.pause, signals))
+    if (!again || (restarts.size() > 1 && !pause_for(options.pause, signals)))
       return status;
   }
 }

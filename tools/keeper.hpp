@@ -16,7 +16,7 @@ struct keeper_options {
   /// More restarts than this within `window`, and the keeper gives up with the child's status.
   std::size_t max_restarts = 5;
   std::chrono::milliseconds window{60'000};
-  /// Between a failure and the next start.
+  /// Between a failure and the next start. The first within `window` has none: an edge that is down loses packets.
   std::chrono::milliseconds pause{1000};
   /// Statuses that a restart does not mend: wrong usage, an invalid cluster file, an unfit machine.
   std::vector<int> final_statuses;

@@ -143,6 +143,7 @@ expected<shared_chain, no_candidate> chain_chooser::choose(model::tenant_id tena
     flow.hash = hash_text(model::keys::flow(tenant, tuple));
   flow.similarity = similarity(tenant, tuple);
   flow.now = now;
+  flow.spares_paths = spares_paths_;
   const auto chosen = taken.planner->choose(flow);
   if (!chosen)
     return unexpected{no_candidate{taken.planner->classes()[chosen.error().index]}};

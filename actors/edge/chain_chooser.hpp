@@ -56,6 +56,8 @@ public:
   void update(const model::link_state& link);
   /// Nobody measures between these two edges any more.
   void erase_link(const std::string& from, const std::string& to);
+  /// How many paths the service has: of many, it spares new ones (policy::flow_request).
+  void count_paths(std::size_t published) noexcept { spares_paths_ = published > policy::repertoire::size / 2; }
 
   /// Why a choice fell as it did: the rule, and for each class of the chain all candidates before the choice was
   /// counted.
@@ -108,6 +110,7 @@ private:
   /// Classes that chains go without while they are down.
   std::set<std::string> optional_;
   std::set<std::string> unreachable_;
+  bool spares_paths_ = false;
   /// By class of the chain and candidate, for the explanation only.
   std::vector<std::vector<double>> rates_;
 };

@@ -20,10 +20,11 @@ class chain_paths {
 public:
   using chain = shared_chain::names;
 
-  /// A chain gets another path when each of its own has so many of this edge's flows. So an edge makes at most one path
-  /// more for so many flows, and its switch, which holds 4,096 paths and 65,536 flows, has room for them.
+  /// A chain gets another path when each of its own has so many of this edge's flows.
   static constexpr std::size_t flows_per_path = 8;
   static constexpr std::size_t paths_per_chain = 8;
+  /// Of a service with so many, each instance is on enough to give some away: no chain gets another.
+  static constexpr std::size_t plenty = 1024;
 
   /// A published path, or one that flows are still on.
   struct path {
@@ -124,12 +125,12 @@ public:
   [[nodiscard]] std::size_t size() const noexcept { return published_; }
 
 private:
-  [[nodiscard]] static choice choice_of(const std::vector<path*>& ways) {
+  [[nodiscard]] choice choice_of(const std::vector<path*>& ways) const {
     auto* least = *std::ranges::min_element(ways, {}, &path::flows);
     const auto with_room = std::ranges::count_if(ways, [](const path* each) { return each->flows < flows_per_path; });
     // The flow that asks takes a place too.
     const bool is_full = with_room == 0 || (with_room == 1 && least->flows + 1 == flows_per_path);
-    return {least->id, is_full && ways.size() < paths_per_chain, least};
+    return {least->id, is_full && ways.size() < paths_per_chain && published_ < plenty, least};
   }
   void forget_unused(std::unordered_map<model::path_id, path>::iterator known) {
     if (known->second.flows == 0 && known->second.instances == nullptr)

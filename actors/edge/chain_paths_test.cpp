@@ -31,6 +31,11 @@ TEST_CASE("flows go to the chain's path with the fewest, and ask for another whe
     CHECK(paths.take(chain)->id == 2);
   }
   CHECK(paths.choose(chain)->wants_another);
+  SECTION("unless the service has plenty") {
+    for (std::uint32_t id = 0; id < chain_paths::plenty; ++id)
+      paths.put(100 + 2 * id, chain_paths::chain{std::to_string(id)});
+    CHECK_FALSE(paths.choose(chain)->wants_another);
+  }
   paths.put(4, chain);
   CHECK(paths.choose(chain)->id == 4);
   CHECK_FALSE(paths.choose(chain)->wants_another);

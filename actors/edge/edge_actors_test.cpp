@@ -284,6 +284,29 @@ TEST_CASE("of many paths the switch keeps those that flows are on, and gets the 
   CHECK(programmed.back().path.id == 200);
 }
 
+TEST_CASE("a switch that is full of paths refuses more, and gets room also from those that are not counted") {
+  world it{model::fallback::drop, 4};
+  it.publish_service();
+  for (model::path_id id = 0; id < dataplane::max_path_accounts; ++id)
+    (void)it.accounts->of({1000 + 2 * id, "web", {"fw-1"}});
+  const auto need = [&](model::path_id id) {
+    it.put(store::table::paths, model::keys::path(id), model::encode(model::service_path{id, "web", {"fw-1"}}));
+    dataplane::packet_in miss;
+    miss.reason = dataplane::packet_in_reason::path_miss;
+    miss.spi = id;
+    miss.hold = ++it.last_hold;
+    it.tell(miss);
+  };
+  for (const model::path_id id : {2, 4, 6, 8, 10})
+    need(id);
+  CHECK(it.fast_path.all<dataplane::set_path>().size() == 4);
+  CHECK(it.fast_path.all<dataplane::refuse>().at(0).reason == dataplane::drop_reason::table_full);
+  it.pass(3 * idle_path_look);
+  CHECK(std::ranges::count_if(it.fast_path.all<dataplane::remove_path>(), &dataplane::remove_path::unless_used) == 4);
+  need(10);
+  CHECK(it.fast_path.all<dataplane::set_path>().size() == 5);
+}
+
 /// Its key in the store.
 static std::string path_of_first_flow(world& in) {
   in.publish_service();

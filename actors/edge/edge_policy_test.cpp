@@ -10,6 +10,12 @@ using namespace glocal::actors::testing;
 
 namespace {
 
+void publish(world& w, const std::vector<std::string>& instances) {
+  w.publish_service();
+  for (const auto& name : instances)
+    w.put(store::table::instances, name, model::encode(model::vnf_instance{name, "firewall", "dc", rloc_of_dc}));
+}
+
 /// The instance the next flow gets.
 std::string decided(world& w) {
   static int port = 1000;
@@ -32,7 +38,7 @@ model::class_digest hand(std::uint32_t which, std::uint32_t of, const std::strin
 
 TEST_CASE("of a class that is dealt into hands an edge decides from its own, once it is there") {
   world w;
-  w.publish_service();
+  publish(w, {"first", "own", "only"});
   std::uint32_t hands = 3;
   while (policy::hand_of("e1", hands) == 0)
     ++hands;
@@ -58,7 +64,7 @@ TEST_CASE("of a class that is dealt into hands an edge decides from its own, onc
 TEST_CASE("measured links reach a policy that weighs them") {
   world w;
   w.web.policy = policy::kind::lowest_latency;
-  w.publish_service();
+  publish(w, {"near", "far"});
   model::class_digest two{"firewall", {{"near", "dc1", rloc_of_dc, 0, 0}, {"far", "dc2", rloc_of_dc, 0, 0}}};
   w.put(store::table::digests, "firewall", model::encode(two));
   const auto measure = [&](const std::string& to, double delay_us) {

@@ -138,7 +138,7 @@ inline const auto rloc_of_dc = *parse_ip("172.16.2.2");
 
 /// An edge "e1" and a store "s1". Instances run at "dc", which is not there: deciding needs only what is published.
 struct world {
-  explicit world(model::fallback on_store_loss = model::fallback::drop) {
+  explicit world(model::fallback on_store_loss = model::fallback::drop, std::size_t most_paths = 4096) {
     web.on_store_loss = on_store_loss;
     web.matches.push_back({});
     web.matches.back().destination_ports = {80, 80};
@@ -163,6 +163,7 @@ struct world {
     agent.traces = traces;
     agent.accounts = accounts;
     agent.paths_kept = 2;
+    agent.most_paths = most_paths;
     dataplane::port_config attachment;
     attachment.id = 1;
     attachment.name = "subscribers";

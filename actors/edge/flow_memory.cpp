@@ -5,18 +5,18 @@
 
 namespace glocal::actors {
 
-std::uint64_t flow_memory::hash_of(const connection& wanted) noexcept {
+std::uint64_t flow_memory::hash_of(const connection_key& wanted) noexcept {
   return hash_value(wanted.tuple.canonical(), private_hash_seed() ^ wanted.tenant);
 }
 
-std::uint32_t flow_memory::number_of(const connection& wanted, std::uint64_t hash) noexcept {
+std::uint32_t flow_memory::number_of(const connection_key& wanted, std::uint64_t hash) noexcept {
   return part_of(hash).find(static_cast<std::uint32_t>(hash), [&](std::uint32_t number) {
     const auto& known = flow_at(number).of;
     return known.tenant == wanted.tenant && (known.tuple == wanted.tuple || known.tuple == wanted.tuple.reversed());
   });
 }
 
-remembered_flow* flow_memory::find(const connection& wanted, std::uint64_t hash) noexcept {
+remembered_flow* flow_memory::find(const connection_key& wanted, std::uint64_t hash) noexcept {
   const auto number = number_of(wanted, hash);
   return number == 0 ? nullptr : &flow_at(number);
 }
@@ -41,7 +41,7 @@ remembered_flow& flow_memory::add(const remembered_flow& flow, std::uint64_t has
   return flow_at(number) = flow;
 }
 
-std::optional<remembered_flow> flow_memory::extract(const connection& wanted) {
+std::optional<remembered_flow> flow_memory::extract(const connection_key& wanted) {
   const auto hash = hash_of(wanted);
   const auto number = number_of(wanted, hash);
   if (number == 0)

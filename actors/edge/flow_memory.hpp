@@ -20,7 +20,7 @@
 
 namespace glocal::actors {
 
-struct connection {
+struct connection_key {
   model::tenant_id tenant = 0;
   five_tuple tuple;
 };
@@ -28,7 +28,7 @@ struct connection {
 /// What to install again on a miss, and the version to erase.
 struct remembered_flow {
   /// The tuple as the first packet had it.
-  connection of;
+  connection_key of;
   model::path_id path = 0;
   /// 0: not published yet.
   store::revision version = 0;
@@ -42,13 +42,13 @@ static_assert(sizeof(remembered_flow) == 64);
 class flow_memory {
 public:
   /// Of a connection, the same in either direction. Cost: some 20 ns, so who asks several times keeps it.
-  [[nodiscard]] static std::uint64_t hash_of(const connection& wanted) noexcept;
+  [[nodiscard]] static std::uint64_t hash_of(const connection_key& wanted) noexcept;
   /// By its tuple in either direction; nullptr when it is not there. Pointers last until the flow is taken out.
-  [[nodiscard]] remembered_flow* find(const connection& wanted, std::uint64_t hash) noexcept;
-  [[nodiscard]] const remembered_flow* find(const connection& wanted) const noexcept {
+  [[nodiscard]] remembered_flow* find(const connection_key& wanted, std::uint64_t hash) noexcept;
+  [[nodiscard]] const remembered_flow* find(const connection_key& wanted) const noexcept {
     return const_cast<flow_memory*>(this)->find(wanted, hash_of(wanted));
   }
-  [[nodiscard]] remembered_flow* find(const connection& wanted) noexcept { return find(wanted, hash_of(wanted)); }
+  [[nodiscard]] remembered_flow* find(const connection_key& wanted) noexcept { return find(wanted, hash_of(wanted)); }
   /// Sends for the lines that find() begins with: of many flows they are in no cache. Together, because one whose page
   /// is in no TLB holds up what stands behind it, but not the others.
   void send_for(std::span<const std::uint64_t> hashes) const noexcept;
@@ -56,7 +56,7 @@ public:
   remembered_flow& add(const remembered_flow& flow, std::uint64_t hash);
   remembered_flow& add(const remembered_flow& flow) { return add(flow, hash_of(flow.of)); }
   /// Takes it out, if it is there.
-  std::optional<remembered_flow> extract(const connection& wanted);
+  std::optional<remembered_flow> extract(const connection_key& wanted);
   [[nodiscard]] std::size_t size() const noexcept { return size_; }
 
   /// Calls `visit(flow)` for each. REQUIRES: none is added or taken out meanwhile.
@@ -74,7 +74,7 @@ private:
   // The high bits: those below choose the place within the part.
   [[nodiscard]] part& part_of(std::uint64_t hash) noexcept { return parts_[hash >> 56]; }
   /// 0 when it is not there.
-  [[nodiscard]] std::uint32_t number_of(const connection& wanted, std::uint64_t hash) noexcept;
+  [[nodiscard]] std::uint32_t number_of(const connection_key& wanted, std::uint64_t hash) noexcept;
   [[nodiscard]] remembered_flow& flow_at(std::uint32_t number) noexcept {
     return pool_[(number - 1) / chunk][(number - 1) % chunk];
   }

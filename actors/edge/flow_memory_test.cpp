@@ -10,7 +10,7 @@
 namespace glocal::actors {
 namespace {
 
-connection numbered(std::uint32_t number) {
+connection_key numbered(std::uint32_t number) {
   return {number % 3,
           {ip_address::v4(0x0a00'0000 + number / 64), ip_address::v4(0xcb00'7109),
            static_cast<std::uint16_t>(1024 + number % 64), 443, 6}};
@@ -20,7 +20,7 @@ TEST_CASE("flows are remembered by either direction of their connection") {
   flow_memory flows;
   const auto one = numbered(1);
   flows.add({one, 7, 9});
-  const connection back{one.tenant, one.tuple.reversed()};
+  const connection_key back{one.tenant, one.tuple.reversed()};
   REQUIRE(flows.find(back) != nullptr);
   CHECK(flows.find(back)->path == 7);
   CHECK(flows.find(back)->of.tuple == one.tuple);

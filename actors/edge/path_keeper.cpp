@@ -106,8 +106,10 @@ void path_keeper::follow_path(const watch_event& event) {
   const auto id = model::keys::parse_path(event.entry.key);
   if (!id || !is_change(event))
     return;
-  steering_.update(*id, value_of<model::service_path>(event), event.at);
-  mark_stale();
+  auto path = value_of<model::service_path>(event);
+  if (path && steering_.is_amiss(*path))
+    mark_stale();
+  steering_.update(*id, std::move(path), event.at);
 }
 
 void path_keeper::follow_digest(const std::string& vnf_class, const watch_event& event) {

@@ -138,7 +138,14 @@ std::vector<path_steering::change> path_steering::repairs(std::optional<model::p
   return out;
 }
 
+bool path_steering::is_amiss(const model::service_path& path) const {
+  return std::ranges::any_of(path.instances,
+                             [&](const auto& name) { return name == model::bypassed || is_lost(name, path.id); });
+}
+
 std::optional<path_steering::change> path_steering::repaired(const known_path& known) {
+  if (!is_amiss(known.path)) // nearly all, of tens of thousands
+    return std::nullopt;
   auto path = known.path;
   for (std::size_t i = 0; i < path.instances.size(); ++i) {
     auto& name = path.instances[i];

@@ -69,6 +69,8 @@ public:
   /// Classes whose digests are needed: those of the paths known.
   [[nodiscard]] std::set<std::string> classes() const;
   [[nodiscard]] std::size_t paths() const noexcept { return paths_.size(); }
+  /// Whether repairs() may have something to say of it.
+  [[nodiscard]] bool is_amiss(const model::service_path& path) const;
 
 private:
   struct known_path {

@@ -23,7 +23,7 @@ constexpr int max_path_attempts = 8;
 /// turn.
 constexpr std::size_t flows_together = 16;
 
-connection connection_of(const dataplane::packet_in& packet) noexcept {
+connection_key connection_of(const dataplane::packet_in& packet) noexcept {
   return {packet.tenant, packet.tuple};
 }
 
@@ -50,7 +50,8 @@ caf::behavior service_module::make_behavior() {
       [this](runtime::tick_atom) { publish_waiting(); },
       [this](const foretell_decision& question) { return foretell(question.packet); },
   }
-      .or_else(store_.handler());
+      .or_else(store_.handler())
+      .or_else(eraser_.handler());
 }
 
 void service_module::watch_global_state() {
@@ -164,6 +165,7 @@ void service_module::decide(const packet_in_batch& batch) {
   proposals.reserve(batch.items.size());
   std::vector<std::vector<std::string>> new_chains;
   const auto now = clock().now().time_since_epoch();
+  chooser_.count_paths(paths_.size());
   hashes_.clear();
   for (const auto& packet : batch.items)
     hashes_.push_back(flow_memory::hash_of(connection_of(packet)));
@@ -372,8 +374,11 @@ void service_module::answer_published(std::vector<proposed_flow>& flows, std::sp
            {{"result", std::string{results ? "no lease" : store::name(results.error())}},
             {"round_trip_us", static_cast<double>(took.count()) / 1e3}});
     go_on_without_store(flow, answers);
+    if (flows_.find(connection_of(flow.packet), flow.hash) == nullptr) // refused, and it may have been written
+      eraser_.add(connection_of(flow.packet), 0);
   }
   answer(std::move(answers));
+  eraser_.flush();
 }
 
 model::flow_record service_module::record_of(const remembered_flow& flow) const {
@@ -437,7 +442,7 @@ dataplane::install_flow service_module::installation(const model::flow_record& r
   return installation({record.tenant, record.forward}, record.path, record.initiator == settings_.edge, hold);
 }
 
-dataplane::install_flow service_module::installation(const connection& of, model::path_id path, bool is_owner,
+dataplane::install_flow service_module::installation(const connection_key& of, model::path_id path, bool is_owner,
                                                      dataplane::hold_id hold) const {
   dataplane::install_flow order;
   order.tenant = of.tenant;
@@ -478,23 +483,20 @@ remembered_flow* service_module::remember(const remembered_flow& flow, std::uint
   return &flows_.add(flow, hash);
 }
 
+flow_eraser::keeper service_module::keeper_of_flows() {
+  return {[this](const connection_key& of) { return flows_.find(of) != nullptr; },
+          [this](const connection_key& of) { await_publication(*flows_.find(of)); }};
+}
+
 void service_module::forget(const flows_ended& ended) {
-  store::batch operations;
   for (const auto& flow : ended.items) {
     ++tally_.ended;
     const auto known = flows_.extract({flow.tenant, flow.forward});
     if (known)
       paths_.leave(known->path);
-    // Only the version we wrote: the tuple may already be in use again and decided by another edge.
-    if (known && known->version != 0)
-      operations.push_back(
-          store::erase_op{store::table::flows, model::keys::flow(flow.tenant, flow.forward), known->version});
-    if (operations.size() == store::limits::batch_operations)
-      store_.execute(std::exchange(operations, {}), [](const auto&) {});
+    eraser_.add({flow.tenant, flow.forward}, known && !known->awaits_publication ? known->version : 0);
   }
-  // A failure leaves the entry to the lease.
-  if (!operations.empty())
-    store_.execute(std::move(operations), [](const auto&) {});
+  eraser_.flush();
 }
 
 void service_module::answer(program_flows answers) {
@@ -527,6 +529,7 @@ runtime::state_entries service_module::state_summary() const {
           {"provisional", number(tally_.provisional)},
           {"yielded", number(tally_.yielded)},
           {"unpublished", number(unpublished_.size() + publishing_)},
+          {"unerased", number(eraser_.size())},
           {"paths_made", number(tally_.paths_made)},
           {"paths_known", number(paths_.size())},
           {"flows_remembered", number(flows_.size())},

@@ -15,6 +15,7 @@
 
 #include "actors/edge/chain_chooser.hpp"
 #include "actors/edge/chain_paths.hpp"
+#include "actors/edge/flow_eraser.hpp"
 #include "actors/edge/flow_memory.hpp"
 #include "actors/edge/messages.hpp"
 #include "actors/model/codec.hpp"
@@ -34,7 +35,7 @@
 namespace glocal::actors {
 
 /// Flows a module remembers as its own, about 80 bytes each. Beyond it decisions are made and published as ever, but
-/// a miss costs a round trip, and the entry goes with the edge's lease instead of with the flow.
+/// a miss costs a round trip, and so does the end of the flow.
 /// More than the switch holds, as the news of their ends may be on its way.
 [[nodiscard]] constexpr std::size_t max_remembered_flows(std::size_t flow_capacity) noexcept {
   return 2 * flow_capacity + (std::size_t{1} << 20);
@@ -123,7 +124,7 @@ private:
   [[nodiscard]] caf::result<foretold_decision> foretell(const dataplane::packet_in& packet);
   /// The service's fallback for a flow that can't be decided.
   [[nodiscard]] dataplane::refuse refusal(const dataplane::packet_in& packet, dataplane::drop_reason reason);
-  [[nodiscard]] dataplane::install_flow installation(const connection& of, model::path_id path, bool is_owner,
+  [[nodiscard]] dataplane::install_flow installation(const connection_key& of, model::path_id path, bool is_owner,
                                                      dataplane::hold_id hold) const;
   [[nodiscard]] dataplane::install_flow installation(const model::flow_record& record, dataplane::hold_id hold) const;
   /// nullptr when there is no room. @param is_on_path it is counted there already.
@@ -131,6 +132,7 @@ private:
   remembered_flow* remember(const model::flow_record& record, store::revision version);
   /// The number that remembered flows have for a service: this one's is 0.
   [[nodiscard]] std::uint16_t number_of(const std::string& service);
+  [[nodiscard]] flow_eraser::keeper keeper_of_flows();
   void forget(const flows_ended& ended);
   void answer(program_flows answers);
   [[nodiscard]] bool ready() const;
@@ -145,8 +147,8 @@ private:
   void await_publication(remembered_flow& flow);
   void publish_later();
   void publish_waiting();
-  void settle(const connection& of, const expected<store::op_result, store::store_error>& result);
-  void yield(const connection& of, const model::flow_record& winner, store::revision version);
+  void settle(const connection_key& of, const expected<store::op_result, store::store_error>& result);
+  void yield(const connection_key& of, const model::flow_record& winner, store::revision version);
 
   // service_module_trace.cpp: what is written down of traced packets.
   /// An entry of this module; at_ns is now.
@@ -174,6 +176,7 @@ private:
   /// Flows that wait for their chain's path to be published.
   std::map<std::vector<std::string>, std::vector<proposed_flow>> awaiting_path_;
   flow_memory flows_;
+  flow_eraser eraser_{*this, store_, settings_.edge, keeper_of_flows()};
   /// Of the flows that are decided or remembered just now, in their order.
   std::vector<std::uint64_t> hashes_;
   model::flow_record_encoder records_{settings_.service.name, settings_.edge};
@@ -183,7 +186,7 @@ private:
   std::map<std::string, known_digest> digests_;
   bool paths_live_ = false;
   /// Remembered flows to be published, in this order; those that have ended meanwhile, too.
-  std::deque<connection> unpublished_;
+  std::deque<connection_key> unpublished_;
   /// How many more are on their way to the store.
   std::size_t publishing_ = 0;
   bool publishes_later_ = false;

@@ -147,9 +147,13 @@ void service_module::publish_remembered(const remembered_flow& flow, store::revi
     store_.compare_and_set(store::table::flows, std::move(key), std::move(value), replaced, settings_.lease, done);
 }
 
-void service_module::settle(const connection& of, const expected<store::op_result, store::store_error>& result) {
+void service_module::settle(const connection_key& of, const expected<store::op_result, store::store_error>& result) {
   auto* known = flows_.find(of);
   const bool is_answered = result && (result->ok() || result->code == store::op_code::conflict) && result->found;
+  if (known == nullptr) { // the flow ended while it was under way
+    eraser_.add(of, is_answered && result->ok() ? result->found->version : 0);
+    eraser_.flush();
+  }
   if (!is_answered) {
     // Also no_such_lease: the controller is granting it again.
     if (known != nullptr) {
@@ -164,13 +168,7 @@ void service_module::settle(const connection& of, const expected<store::op_resul
     is_cut_off_ = false;
     spdlog::info("the store answers again: service {} publishes before it programs", settings_.service.name);
   }
-  if (known == nullptr) {
-    // The flow ended while it was under way.
-    if (result->ok())
-      store_.execute(
-          {store::erase_op{store::table::flows, model::keys::flow(of.tenant, of.tuple), result->found->version}},
-          [](const auto&) {});
-  } else {
+  if (known != nullptr) {
     known->awaits_publication = false;
     const auto winner = model::decode<model::flow_record>(result->found->value);
     if (!winner)
@@ -187,7 +185,7 @@ void service_module::settle(const connection& of, const expected<store::op_resul
 }
 
 /// Another decision was published first: the flow moves to its path.
-void service_module::yield(const connection& of, const model::flow_record& winner, store::revision version) {
+void service_module::yield(const connection_key& of, const model::flow_record& winner, store::revision version) {
   ++tally_.yielded;
   if (const auto path = path_of(flows_.find(of)->path))
     chooser_.forget(path->instances);

@@ -78,7 +78,8 @@ caf::behavior switch_agent::make_behavior() {
       [this](idle_paths_due) { forget_idle_paths(); },
       [this](const program_flows& answers) {
         for (const auto& path : answers.paths)
-          paths_.try_emplace(path.id, path);
+          if (paths_.try_emplace(path.id, path).second)
+            follow_path(path.id);
         for (const auto& order : answers.installs)
           install(order);
         for (const auto& order : answers.refusals) {
@@ -113,7 +114,8 @@ caf::behavior switch_agent::make_behavior() {
         return out;
       },
   }
-      .or_else(store_.handler());
+      .or_else(store_.handler())
+      .or_else(eraser_.handler());
 }
 
 // --- Up -------------------------------------------------------------------------------------------------------------
@@ -189,17 +191,28 @@ void switch_agent::handle(std::span<const event> events) {
       const auto module = binding == nullptr
                               ? caf::actor{}
                               : directory_->find(edge_names::service_module(settings_.node, binding->service.name));
-      if (module)
+      if (module) {
         send(module, std::move(batch));
-      else
-        // The service is going or its module is being restarted: the switch's hold_timeout answers for it.
-        tally_.unclaimed += batch.items.size();
+        continue;
+      }
+      // The service has gone or its module is being restarted: the switch's hold_timeout answers for it.
+      tally_.unclaimed += batch.items.size();
+      if constexpr (std::is_same_v<decltype(batch), flows_ended>)
+        for (const auto& flow : batch.items)
+          eraser_.add({flow.tenant, flow.forward}, 0);
     }
   };
-  hand_over(to_decide);
+  // In the order of a flow's life: the next packet of one that has ended is often among the same events.
   hand_over(listed);
   hand_over(ended);
+  hand_over(to_decide);
+  eraser_.flush();
   look_up_flows(std::move(to_look_up));
+}
+
+void switch_agent::tell_not_begun(const install_flow& order) {
+  if (order.owner && order.hold != no_hold) // without a hold it is one that moves, and stays where it was
+    handle(std::array{event{never_begun(order)}});
 }
 
 /// Whose a flow is, its path says.
@@ -269,11 +282,11 @@ void switch_agent::watch_global_state() {
     ask_for_flows();
     const auto id = model::keys::parse_path(event.entry.key);
     if (id && follow(paths_, *id, event))
-      mark_stale(false);
+      follow_path(*id);
   });
   (void)store_.watch(store::table::instances, "", [this](const watch_event& event) {
     if (follow(instances_, event.entry.key, event))
-      mark_stale(true);
+      mark_stale(true, true);
   });
   (void)store_.watch(store::table::mappings, "", [this](const watch_event& event) {
     if (event.what == watch_event::kind::live)
@@ -282,7 +295,7 @@ void switch_agent::watch_global_state() {
       return;
     if (const auto known = mappings_.find(event.entry.key); known != mappings_.end())
       follow_visitor(known->second);
-    mark_stale(true);
+    mark_stale(true, false);
   });
 }
 
@@ -308,7 +321,8 @@ void switch_agent::bind(const bind_services& bindings) {
   submit(set_classifier{std::move(*rules)});
 }
 
-void switch_agent::mark_stale(bool routes) {
+void switch_agent::mark_stale(bool routes, bool all_paths) {
+  all_paths_stale_ |= all_paths;
   routes_stale_ |= routes;
   if (std::exchange(stale_, true))
     return;
@@ -321,10 +335,14 @@ void switch_agent::refresh() {
   if (std::exchange(routes_stale_, false))
     refresh_routes();
   forget_lost_paths();
-  for (const auto& [id, path] : paths_)
-    if (programmed_.contains(id))
-      // A hop that can't be placed now keeps its former place: better than a hole.
-      (void)program(path);
+  if (std::exchange(all_paths_stale_, false))
+    for (const auto& [id, path] : programmed_)
+      stale_paths_.insert(id);
+  // A hop that can't be placed now keeps its former place: better than a hole.
+  std::erase_if(stale_paths_, [this](model::path_id id) {
+    const auto path = paths_.find(id);
+    return path == paths_.end() || !programmed_.contains(id) || program(path->second);
+  });
   std::vector<model::path_id> awaited;
   for (const auto& [id, wait] : awaited_)
     awaited.push_back(id);
@@ -348,7 +366,7 @@ caf::result<void> switch_agent::open(const open_instance& instance) {
   arms.out = instance.out.id;
   arms.generation = instance.generation;
   arms.rewrites = instance.rewrites;
-  mark_stale(false);
+  mark_stale(false, true);
   return {};
 }
 
@@ -356,6 +374,7 @@ void switch_agent::close(const close_instance& instance) {
   const auto arms = local_.extract(instance.instance);
   if (!arms)
     return;
+  all_paths_stale_ = true;
   refresh(); // paths go round the ports before those go
   submit(remove_port{arms.mapped().in});
   submit(remove_port{arms.mapped().out});

@@ -12,6 +12,7 @@
 // the switch keeps forwarding meanwhile.
 
 #include "actors/edge/edge_view.hpp"
+#include "actors/edge/flow_eraser.hpp"
 #include "actors/edge/messages.hpp"
 #include "actors/edge/path_accounts.hpp"
 #include "actors/edge/talkers.hpp"
@@ -51,9 +52,10 @@ struct switch_agent_settings {
   std::vector<ip_address> trusted_rlocs;
   /// Of reading flows and paths that others published. Shorter than the switch's hold_timeout.
   std::chrono::milliseconds decision_deadline{2000};
-  /// So many paths stay in the switch, used or not; of more, those without flows are forgotten. A quarter of what it
-  /// holds, so that there is always room for new ones.
+  /// So many paths stay in the switch, used or not; of more, those without flows are forgotten.
   std::size_t paths_kept = 1024;
+  /// So many it has room for; flows on others are refused.
+  std::size_t most_paths = 4096;
   std::shared_ptr<trace_book> traces = std::make_shared<trace_book>();
   /// Outlives the agent: a restarted one goes on counting where this one did.
   std::shared_ptr<path_accounts> accounts = std::make_shared<path_accounts>();
@@ -98,6 +100,7 @@ private:
   // Up: what the switch reports.
   void drain();
   void handle(std::span<const dataplane::event> events);
+  void tell_not_begun(const dataplane::install_flow& order);
   void welcome(const dataplane::host_appeared& host);
   void follow_visitor(const model::eid_mapping& mapping);
   void look_up_flows(std::vector<dataplane::packet_in> packets);
@@ -114,6 +117,8 @@ private:
   void unprogram(model::path_id id, const dataplane::counters& counted);
   [[nodiscard]] bool is_idle(model::path_id id, const dataplane::counters& counted) const;
   void forget_idle_paths();
+  void try_uncounted_paths(std::vector<model::path_id> unused);
+  void follow_path(model::path_id id);
   void forget_lost_paths();
   void look_for_idle_paths();
   void advance(model::path_id id);
@@ -125,8 +130,8 @@ private:
   // Down: the switch follows the global state.
   void watch_global_state();
   void bind(const bind_services& bindings);
-  /// @param routes whether EID routes and known RLOCs are concerned too.
-  void mark_stale(bool routes);
+  /// @param routes, all_paths what is concerned besides `stale_paths_`; with routes, the known RLOCs.
+  void mark_stale(bool routes, bool all_paths);
   void refresh();
   void refresh_routes();
   caf::result<void> open(const open_instance& instance);
@@ -180,6 +185,8 @@ private:
   dataplane::southbound& southbound_;
   const std::shared_ptr<runtime::directory> directory_;
   actor_store store_;
+  /// For flows that end while their service has no module.
+  flow_eraser eraser_{*this, store_, settings_.node, {}};
   std::vector<dataplane::event> scratch_;
   std::vector<dataplane::trace_record> trace_scratch_;
 
@@ -209,12 +216,16 @@ private:
   std::unordered_map<model::path_id, programmed_path> programmed_;
   /// Paths in the switch that are no longer in the store, and since when.
   std::map<model::path_id, std::chrono::steady_clock::time_point> lost_;
-  bool looks_for_idle_ = false;
+  bool looks_for_idle_ = false, has_said_full_ = false;
+  /// By try_uncounted_paths().
+  model::path_id last_tried_ = 0;
   std::map<model::path_id, path_wait> awaited_;
   /// What the switch was told last, and what it holds for EIDs that the xTR is finding.
   std::shared_ptr<const dataplane::eid_table> routes_;
   std::map<std::pair<model::tenant_id, ip_address>, std::vector<dataplane::hold_id>> wanted_eids_;
-  bool stale_ = false, routes_stale_ = false;
+  bool stale_ = false, routes_stale_ = false, all_paths_stale_ = false;
+  /// Programmed ones that have changed.
+  std::set<model::path_id> stale_paths_;
   std::deque<dataplane::command> waiting_;
   switch_names names_;
   /// Holds of traced packets whose answers are outstanding; the oldest give way.

@@ -51,7 +51,7 @@ void switch_agent::welcome(const host_appeared& host) {
   const bool is_published = known != mappings_.end() && known->second.node == settings_.node;
   visitors_.insert_or_assign(std::pair{host.tenant, host.address}, visitor{host.port, is_published});
   if (is_published) // a former agent welcomed it, or it is at another port now
-    return mark_stale(true);
+    return mark_stale(true, false);
   if (const auto controller = directory_->find(edge_names::controller(settings_.node)))
     send(controller, visitor_news{host.tenant, host.address, true});
 }

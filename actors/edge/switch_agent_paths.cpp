@@ -2,6 +2,7 @@
 
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
+#include "base/log.hpp"
 #include "dataplane/switch/counters.hpp"
 #include "runtime/atoms.hpp"
 
@@ -30,6 +31,8 @@ void switch_agent::install(const install_flow& order) {
   }
   if (wait->installs.size() < max_waiting_per_path)
     wait->installs.push_back(order);
+  else
+    tell_not_begun(order);
   advance(order.path);
 }
 
@@ -51,6 +54,14 @@ void switch_agent::advance(model::path_id id) {
       unknown.push_back(name);
   if (!unknown.empty())
     return fetch_instances(id, unknown);
+  const bool is_in_switch =
+      std::ranges::any_of(wait->second.misses, [](const auto& miss) { return miss.hold == no_hold; });
+  if (programmed_.size() >= settings_.most_paths && !is_in_switch) {
+    if (!std::exchange(has_said_full_, true))
+      spdlog::error("the switch has {} paths, and flows on others are dropped: raise flow.paths in the cluster file",
+                    programmed_.size());
+    return give_up(id, drop_reason::table_full);
+  }
   // An instance that should run here and does not yet: its opening comes back to this.
   if (!program(path->second))
     return;
@@ -116,8 +127,10 @@ void switch_agent::give_up(model::path_id id, drop_reason reason) {
       submit(dataplane::remove_path{id}); // the switch has it from its flow file, and nobody else any more
     else
       refuse_hold(packet.hold);
-  for (const auto& order : wait.mapped().installs)
+  for (const auto& order : wait.mapped().installs) {
     refuse_hold(order.hold);
+    tell_not_begun(order);
+  }
 }
 
 /// Forgets a path that has a VLAN at these arms and no flows: its next packet programs it again.
@@ -141,29 +154,55 @@ void switch_agent::forget_idle_paths() {
   const auto& counted = southbound_.statistics();
   // Flows from before a restart are on paths and not counted there, until a packet of theirs comes or they end.
   const bool is_known = counted.flows_waiting.value() == 0;
-  std::vector<model::path_id> idle;
-  for (auto& [id, path] : programmed_)
-    // What was installed just now may not be counted yet.
-    if (!std::exchange(path.is_used, false) && is_known && is_idle(id, counted))
+  std::vector<model::path_id> idle, uncounted;
+  for (auto& [id, path] : programmed_) {
+    if (std::exchange(path.is_used, false)) // what was installed just now may not be counted yet
+      continue;
+    if (is_known && is_idle(id, counted))
       idle.push_back(id);
+    else if (!settings_.accounts->find(id) && std::ranges::none_of(path.order.path.hops, &path_hop::vlan))
+      uncounted.push_back(id);
+  }
   std::ranges::sort(idle); // so that nobody's hash says which ones stay
   idle.resize(std::min(idle.size(), programmed_.size() - std::min(programmed_.size(), settings_.paths_kept)));
   for (const auto id : idle)
     unprogram(id, counted);
   tally_.paths_forgotten += idle.size();
-  looks_for_idle_ = false;
+  if (programmed_.size() > settings_.most_paths / 2)
+    try_uncounted_paths(std::move(uncounted));
+  looks_for_idle_ = has_said_full_ = false;
   look_for_idle_paths();
+}
+
+/// Of paths that are counted with others only the switch knows whether they have flows. It keeps those that do, and
+/// asks for them again.
+void switch_agent::try_uncounted_paths(std::vector<model::path_id> unused) {
+  constexpr std::size_t at_once = 4096;
+  std::ranges::sort(unused);
+  std::ranges::rotate(unused, std::ranges::upper_bound(unused, last_tried_));
+  unused.resize(std::min(unused.size(), at_once));
+  for (const auto id : unused) {
+    submit(remove_path{.id = id, .unless_used = true});
+    programmed_.erase(id);
+    last_tried_ = id;
+  }
+}
+
+/// It is new in the store, has changed, or has gone.
+void switch_agent::follow_path(model::path_id id) {
+  if (programmed_.contains(id)) {
+    if (paths_.contains(id))
+      stale_paths_.insert(id);
+    else if (lost_.try_emplace(id, clock().now()).second)
+      delayed_send(this, lost_path_patience, runtime::tick_atom_v);
+  } else if (!awaited_.contains(id))
+    return;
+  mark_stale(false, false);
 }
 
 void switch_agent::forget_lost_paths() {
   const auto now = clock().now();
   std::erase_if(lost_, [this](const auto& each) { return paths_.contains(each.first); });
-  bool waits = false;
-  for (const auto& [id, path] : programmed_)
-    if (!paths_.contains(id))
-      waits |= lost_.try_emplace(id, now).second;
-  if (waits)
-    delayed_send(this, lost_path_patience, runtime::tick_atom_v);
   std::vector<model::path_id> gone;
   for (const auto& [id, since] : lost_)
     if (now - since >= lost_path_patience)

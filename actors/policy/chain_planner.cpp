@@ -30,8 +30,8 @@ chain_planner::chain_planner(const chain_planner& other)
     : settings_{other.settings_}, classes_{other.classes_}, random_{other.random_}, pricing_{other.pricing_->clone()},
       price_{other.price_}, delays_{other.delays_}, table_{other.table_ == &other.delays_ ? &delays_ : other.table_},
       edge_{other.edge_}, edge_name_{other.edge_name_}, layers_{other.layers_}, cache_{other.cache_},
-      costs_{other.costs_}, factors_{other.factors_}, links_{other.links_}, ingress_{other.ingress_},
-      egress_{other.egress_}, noise_{other.noise_}, links_stale_{other.links_stale_} {
+      repertoire_{other.repertoire_}, costs_{other.costs_}, factors_{other.factors_}, links_{other.links_},
+      ingress_{other.ingress_}, egress_{other.egress_}, noise_{other.noise_}, links_stale_{other.links_stale_} {
   state_problem();
 }
 
@@ -66,6 +66,7 @@ void chain_planner::update(const std::string& vnf_class, std::span<const candida
       continue;
     layers_[i].update(candidates, *table_);
     pricing_->refreshed(i, layers_[i]);
+    repertoire_.mark_stale();
     links_stale_ = true;
   }
   state_problem();
@@ -98,6 +99,9 @@ expected<chosen_chain, missing_class> chain_planner::choose(const flow_request& 
     // The policy was not asked: nobody's turn passes and nothing has a price.
     for (auto& costs : costs_)
       costs.fill(not_offered);
+  } else if (flow.spares_paths && settings_.kind == kind::least_loaded && repertoire::narrows(layers_)) {
+    choose_from_repertoire(out);
+    remember(flow, out);
   } else {
     refresh_links();
     if (!price_.free())
@@ -113,6 +117,16 @@ expected<chosen_chain, missing_class> chain_planner::choose(const flow_request& 
   for (std::size_t i = 0; i < out.size; ++i)
     layers_[i].count(out.candidates[i]);
   return out;
+}
+
+void chain_planner::choose_from_repertoire(chosen_chain& chain) {
+  chain.is_of_repertoire = true;
+  chain.candidates = repertoire_.least_loaded(layers_, settings_.choices * layers_.size(), random_);
+  for (std::size_t i = 0; i < layers_.size(); ++i) {
+    costs_[i].fill(not_offered);
+    costs_[i][chain.candidates[i]] = layers_[i].utilisation(chain.candidates[i]);
+    chain.cost += costs_[i][chain.candidates[i]];
+  }
 }
 
 void chain_planner::disturb() noexcept {
@@ -160,7 +174,10 @@ std::vector<std::string> chain_planner::instances(const chosen_chain& chain) con
 
 explanation chain_planner::explain(const chosen_chain& latest) const {
   explanation out{std::string{name(settings_.kind)},
-                  latest.reused ? "the chain of a similar flow" : pricing_->reason(),
+                  latest.reused ? "the chain of a similar flow"
+                  : latest.is_of_repertoire
+                      ? "the least loaded of some chains of a repertoire, as the service has many paths"
+                      : pricing_->reason(),
                   latest.cost,
                   latest.reused,
                   {}};

@@ -4,10 +4,12 @@
 //   layers (digests + own choices) → policy prices candidates → cheapest path over layers and links → counted
 //
 // Pure: no clock, no actor, and no random source but its seed, so equal inputs give equal chains. Not thread-safe: it
-// lives in one service module. `choose` allocates nothing; 5 classes of 64 take a few us (docs/policies.md).
+// lives in one service module. `choose` allocates only for a new repertoire; 5 classes of 64 take a few us
+// (docs/policies.md).
 
 #include "actors/policy/chain_cache.hpp"
 #include "actors/policy/pricing.hpp"
+#include "actors/policy/repertoire.hpp"
 #include "base/expected.hpp"
 
 #include <cstdint>
@@ -25,6 +27,7 @@ struct chosen_chain {
   float cost = 0;
   /// A similar flow's chain was taken over.
   bool reused = false;
+  bool is_of_repertoire = false;
 };
 
 /// The class that has no healthy candidate, by its place in the chain.
@@ -93,6 +96,7 @@ private:
   [[nodiscard]] float link_cost(edge_id from, edge_id to) const noexcept;
   [[nodiscard]] bool reuse(const flow_request& flow, chosen_chain& chain) const noexcept;
   void remember(const flow_request& flow, const chosen_chain& chain) noexcept;
+  void choose_from_repertoire(chosen_chain& chain);
   void disturb() noexcept;
 
   const policy::settings settings_;
@@ -106,6 +110,7 @@ private:
   std::string edge_name_;
   std::vector<layer> layers_;
   chain_cache cache_;
+  repertoire repertoire_;
 
   // What `choose` works on, kept for the explanation.
   std::vector<layer_costs> costs_, factors_;

@@ -23,6 +23,8 @@ struct flow_request {
   std::chrono::nanoseconds now{0};
   /// Where the chain's packets go in the end, when it is known.
   edge_id egress = unknown_edge;
+  /// Its service has many: least-loaded keeps to its repertoire (repertoire.hpp).
+  bool spares_paths = false;
 };
 
 /// What a way between two edges costs; all 0: where instances are does not matter.

@@ -28,6 +28,7 @@ struct arguments {
   std::vector<std::string> only{"null", "durable", "central"};
   double seconds = 4, central_rtt_ms = 20, rate = 0;
   std::size_t flows = 2'000'000, window = 4096, slots = 64, reserve_mib = 1024;
+  int classes = edge_plan{}.classes, instances = edge_plan{}.instances;
   bool as_json = false;
   std::string program;
 };
@@ -61,6 +62,8 @@ void print(const char* what, const json& of) {
 json measure(test::store_processes& cluster, const row& what, const arguments& given) {
   auto plan = what.plan;
   plan.flows = 2 * given.flows;
+  plan.classes = given.classes;
+  plan.instances = given.instances;
   loaded_edge edge{cluster, plan};
   flow_load load{
       .rate = 0, .window = given.window, .flows = given.flows, .time = std::chrono::duration<double>{given.seconds}};
@@ -114,6 +117,8 @@ int main(int argc, char** argv) {
   app.add_option("--rtt", given.central_rtt_ms, "Milliseconds to the central node and back")
       ->capture_default_str()
       ->check(CLI::Range(0.1, 1000.0));
+  app.add_option("--classes", given.classes, "Of the chain")->capture_default_str()->check(CLI::Range(1, 16));
+  app.add_option("--instances", given.instances, "Of each class")->capture_default_str()->check(CLI::Range(1, 64));
   app.add_option("--slots", given.slots, "Of the store")
       ->capture_default_str()
       ->check(CLI::Range(std::size_t{1}, store::limits::slots));

@@ -26,8 +26,6 @@ using namespace actors;
 constexpr auto edge_name = "e1", far_edge = "dc", service_name = "web";
 const auto rloc_here = parse_ip("192.0.1.1").value(), rloc_there = parse_ip("192.0.2.1").value();
 constexpr store::lease_id edge_lease = 77;
-/// Of each class of the chain: 64 paths.
-constexpr int instances_per_class = 8;
 constexpr auto patience = 10s;
 
 /// Answers publications of flows at once and forgets them; all else is the real store's.
@@ -130,7 +128,7 @@ loaded_edge::loaded_edge(test::store_processes& cluster, const edge_plan& plan)
                                       if (const auto agent = directory->find(edge_names::switch_agent(edge_name)))
                                         caf::anon_send(agent, runtime::wake_atom_v);
                                     }} {
-  publish_service();
+  publish_service(plan);
   start_actors(plan);
   await_decisions();
 }
@@ -141,8 +139,8 @@ loaded_edge::~loaded_edge() {
     (void)runtime::stop_and_wait(cluster_.system(), way, 10'000ms);
 }
 
-/// What the MANO, monitors and other edges have published before the first flow: a chain of two classes elsewhere.
-void loaded_edge::publish_service() {
+/// What the MANO, monitors and other edges have published before the first flow: a chain elsewhere.
+void loaded_edge::publish_service(const edge_plan& plan) {
   store::batch rows;
   const auto put = [&](store::table into, std::string key, std::string value) {
     rows.push_back(store::put_op{into, std::move(key), std::move(value), 0});
@@ -150,13 +148,14 @@ void loaded_edge::publish_service() {
   model::service web;
   web.name = service_name;
   web.matches.emplace_back().destination_ports = {443, 443};
-  for (const std::string vnf_class : {"firewall", "cache"}) {
+  for (int number = 0; number < plan.classes; ++number) {
+    const auto vnf_class = "class" + std::to_string(number);
     web.chain.push_back(vnf_class);
     model::vnf_class described;
     described.name = vnf_class;
     put(store::table::catalogue, model::keys::vnf_class(vnf_class), model::encode(described));
     model::class_digest digest{vnf_class, {}};
-    for (int i = 0; i < instances_per_class; ++i) {
+    for (int i = 0; i < plan.instances; ++i) {
       const auto name = vnf_class + "-" + std::to_string(i);
       put(store::table::instances, model::keys::instance(name),
           model::encode(model::vnf_instance{name, vnf_class, far_edge, rloc_there}));
@@ -182,6 +181,7 @@ void loaded_edge::start_actors(const edge_plan& plan) {
   agent.node = edge_name;
   agent.ports = {loaded_switch::subscribers(), loaded_switch::underlay()};
   agent.attachments = {{loaded_switch::subscribers().id, 0, {parse_prefix("10.1.0.0/16").value()}}};
+  agent.most_paths = loaded_switch::paths;
   agent.trusted_rlocs = {rloc_there};
   edge_controller_settings controller;
   controller.node = edge_name;

@@ -26,6 +26,8 @@ struct edge_plan {
   std::chrono::microseconds central_rtt{0};
   /// In all runs together.
   std::size_t flows = 0;
+  /// Of the chain, and of each of these.
+  int classes = 2, instances = 8;
 };
 
 /// CPU time of one component over a run.
@@ -50,7 +52,7 @@ public:
   [[nodiscard]] setup_result run(const flow_load& load);
 
 private:
-  void publish_service();
+  void publish_service(const edge_plan& plan);
   void start_actors(const edge_plan& plan);
   void await_decisions();
 

@@ -92,8 +92,9 @@ private:
 
 switch_config tables(std::size_t flows) {
   switch_config out;
-  out.flows = flows + most_under_way; // asked about and answered ones are there at once, for a moment
-  out.entries_per_flow = 2;           // one in each direction
+  out.paths = loaded_switch::paths;
+  out.flows = flows + flows / 6 + most_under_way; // no source gets all of a table (flow_shares.hpp)
+  out.entries_per_flow = 2;                       // one in each direction
   out.held_packets = out.holds = most_under_way;
   out.packet_ins_per_port = out.packet_ins_per_tenant = 0;
   out.idle_timeout = std::chrono::hours{1};

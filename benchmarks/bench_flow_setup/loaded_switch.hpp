@@ -39,6 +39,9 @@ struct flow_setups {
 
 class loaded_switch {
 public:
+  /// As a daemon's by default.
+  static constexpr std::size_t paths = 65'536;
+
   /// @param flows in all runs together. @param wake_agent as of lcore_channel.
   loaded_switch(std::size_t flows, std::function<void()> wake_agent);
   ~loaded_switch();

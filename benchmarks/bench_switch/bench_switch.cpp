@@ -49,7 +49,7 @@ struct options {
   bool as_json = false, with_testpmd = true, with_openvswitch = false;
   std::size_t entries = 16'777'216;
   std::string exact = "both", overlay = "both";
-  bool latency = false;
+  bool latency = false, hosts_move = false;
   std::string forward_between, svg;
 };
 
@@ -134,6 +134,8 @@ row measure(const options& wanted, const case_of& what, const classifier_ptr& ru
     while (spent.count() < seconds) {
       for (int round = 0; round < 1000; ++round)
         came += tested.round(ports.in);
+      if (wanted.hosts_move)
+        tested.renew_eids();
       spent = clock_type::now() - begin;
     }
     cycles.push_back(static_cast<double>(__builtin_ia32_rdtsc() - stamp) / static_cast<double>(came));
@@ -283,6 +285,7 @@ int main(int argc, char** argv) {
   app.add_flag("--openvswitch", wanted.with_openvswitch,
                "beside Open vSwitch with DPDK, on the same rules and packets");
   app.add_flag("--latency", wanted.latency, "how long packets take at 80 % of the switch's peak, beside testpmd");
+  app.add_flag("--hosts-move", wanted.hosts_move, "the switch gets a new table of EIDs every 64,000 packets");
   app.add_flag("--json", wanted.as_json, "print JSON");
   app.add_option("--svg", wanted.svg, "draw packets/s over rules, and bits/s over sizes of packets, into this file");
   app.add_option("--forward-between", wanted.forward_between)->group("");

@@ -16,7 +16,6 @@ constexpr port_id in_port = 0, out_port = 1;
 switch_config config_of(const case_of& what, bool exact_match) {
   switch_config out;
   out.flows = std::max<std::size_t>(65'536, what.flows * 5 / 4);
-  out.entries_per_flow = 1;
   out.entries_by_eid = exact_match;
   return out;
 }
@@ -42,7 +41,8 @@ subject::subject(const case_of& what, const classifier_ptr& rules, bool exact_ma
   eid_route to{0, parse_prefix("10.128.0.0/9").value(), out_port, {}};
   if (encapsulates)
     to = {0, to.prefix, no_port, parse_ip("198.51.100.1").value()};
-  order(set_mappings{eid_table::make({{0, parse_prefix("10.0.0.0/9").value(), in_port, {}}, to}).value()});
+  eids_ = eid_table::make({{0, parse_prefix("10.0.0.0/9").value(), in_port, {}}, to}).value();
+  renew_eids();
   // The router behind the way out makes itself known.
   receive_bytes(out_port, dataplane::testing::arp_request(dataplane::testing::host_mac, "192.0.2.254", "192.0.2.1"));
 }
@@ -62,6 +62,10 @@ std::size_t subject::round(std::uint16_t in) {
   if (now >= edge_.deadline())
     edge_.expire(now, sink_);
   return count;
+}
+
+void subject::renew_eids() {
+  order(set_mappings{eids_});
 }
 
 subject::totals subject::counted() const {

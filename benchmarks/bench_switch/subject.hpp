@@ -33,6 +33,8 @@ public:
 
   /// One burst from DPDK's port `in`. @return its packets.
   std::size_t round(std::uint16_t in);
+  /// As when a host moves, somewhere.
+  void renew_eids();
 
   struct totals {
     std::uint64_t sent = 0, hits = 0, drops = 0;
@@ -46,6 +48,7 @@ private:
   dataplane::mbuf_sink sink_;
   dataplane::lcore_channel channel_;
   dataplane::edge_switch edge_;
+  std::shared_ptr<const dataplane::eid_table> eids_;
 };
 
 } // namespace glocal::bench

@@ -33,6 +33,7 @@ edge_switch::edge_switch(const switch_config& config, lcore_channel& border, std
                  .timeout_ns = nanoseconds(config.dispute_wait)}},
       neighbours_{config}, tunnels_{config.tunnels}, tracer_{config.trace_clock, border}, tx_{counters_, tracer_},
       eids_{eid_table::make({}).value()}, check_nonce_{draw_nonce()} {
+  untold_paths_.reserve(config.paths);
   for (std::uint32_t i = 0; i < config.paths && file_.cold() == cold_start::no; ++i)
     if (auto stored = file_.read_path(i)) {
       // Never a higher slot than it had, so the record there has been read; a crash leaves it twice, not lost.
@@ -48,7 +49,7 @@ edge_switch::edge_switch(const switch_config& config, lcore_channel& border, std
       ++paths_[slot].generation; // no flow is programmed for it yet
       paths_[slot].program = std::move(stored->program);
       learn_tags(slot);
-      restored_paths_.push_back(paths_[slot].program.id);
+      untold_paths_.push_back(paths_[slot].program.id);
     }
   const auto [taken, left_out] = flows_.restore(now_ns, [this](std::uint32_t id) { return paths_.find(id); });
   counters_.flows_restored.add(taken);
@@ -284,7 +285,7 @@ bool edge_switch::follow_entry(arrival& in) noexcept {
 }
 
 bool edge_switch::follow_entry(arrival& in, flow_table::entry entry) noexcept {
-  if (entry && !is_current(entry.flow, in))
+  if (entry && !is_current(entry, in))
     entry = flows_.find(key_of(in));
   if (!entry)
     return false;
@@ -465,10 +466,8 @@ void edge_switch::miss_on_attachment(arrival& in, classifier_answer answer) noex
 }
 
 std::uint64_t edge_switch::deadline() const noexcept {
-  if (to_follow_ > 0)
-    return now_ns_;
-  return std::min({neighbours_.deadline(), holds_.deadline(), fragments_.deadline(), disputed_.deadline(),
-                   flows_.timers().deadline(), list_at_ns_});
+  return std::min(
+      {neighbours_.deadline(), holds_.deadline(), fragments_.deadline(), disputed_.deadline(), upkeep_deadline()});
 }
 
 void edge_switch::expire(std::uint64_t now_ns, tx_sink& out) noexcept {
@@ -487,10 +486,7 @@ void edge_switch::expire(std::uint64_t now_ns, tx_sink& out) noexcept {
   for (auto packet = fragments_.expired(now_ns); packet != none; packet = fragments_.expired(now_ns))
     drop_fragments(packet);
   look_again();
-  end_due_flows();
-  follow_paths();
-  if (now_ns >= list_at_ns_)
-    list_some_flows();
+  keep_up();
   finish();
 }
 

@@ -8,10 +8,10 @@
 //
 // Files follow the packet: edge_switch_burst.cpp (receive, match and classify, all packets of a burst together),
 // edge_switch.cpp (the long way: admit, follow an entry, miss), edge_switch_simple.cpp (the short way),
-// edge_switch_flows.cpp (install, hold, release, end), edge_switch_errors.cpp (ICMP errors), edge_switch_fragments.cpp
-// (packets in pieces), edge_switch_output.cpp (steps, EID routing, encapsulation, next hops), edge_switch_commands.cpp
-// (the agent's orders), edge_switch_checks.cpp (whether functions and other edges answer), edge_switch_probe.cpp (what
-// would become of a packet).
+// edge_switch_flows.cpp (install, hold, release, end), edge_switch_upkeep.cpp (what concerns all flows, a few at a
+// time), edge_switch_errors.cpp (ICMP errors), edge_switch_fragments.cpp (packets in pieces), edge_switch_output.cpp
+// (steps, EID routing, encapsulation, next hops), edge_switch_commands.cpp (the agent's orders), edge_switch_checks.cpp
+// (whether functions and other edges answer), edge_switch_probe.cpp (what would become of a packet).
 //
 // Invariants: every packet that enters is in exactly one of the tx queue, a hold, or a drop counter; at most one
 // packet-in is outstanding per flow and per path; after construction nothing is allocated or freed.
@@ -79,6 +79,8 @@ private:
     place where;
     /// Service-plane hops left; arrivals from ports start with all.
     std::uint8_t nsh_ttl = nsh_initial_ttl;
+    /// It goes to who began its flow: there is such a host.
+    bool is_reply = false;
     std::uint64_t received_ns = 0;
     /// The RLOC of the edge that sent it here along a path; of others, and once it has waited for that, unspecified.
     ip_address sent_by;
@@ -234,9 +236,16 @@ private:
 
   // edge_switch_flows.cpp: flows and holds; what each packet needs of it, edge_switch_inline.hpp
   [[nodiscard]] bool is_fresh(std::uint32_t index, bool may_begin) const noexcept;
-  [[nodiscard]] bool is_current(std::uint32_t index, const arrival& in) noexcept;
+  [[nodiscard]] bool is_current(flow_table::entry entry, const arrival& in) noexcept;
+  [[nodiscard]] std::array<const eid_route*, 2> routes_of(std::uint32_t tenant,
+                                                          const five_tuple& forward) const noexcept {
+    return {eids_->lookup(tenant, forward.destination), eids_->lookup(tenant, forward.source)};
+  }
+  void set_routes(flow& of, const std::array<const eid_route*, 2>& routes) const noexcept;
+  void follow_eids(flow& of, direction way, const eid_route* ahead, const eid_route* back) const noexcept;
   void touch(std::uint32_t index, std::uint32_t ip_bytes, std::uint8_t tcp_flags, direction way) noexcept;
-  void touch(std::uint32_t index, const arrival& in, direction way) noexcept {
+  void touch(std::uint32_t index, arrival& in, direction way) noexcept {
+    in.is_reply = way == direction::reverse;
     touch(index, in.parsed.ip_total_length, in.parsed.tcp_flags, way);
   }
   void follow_connection(std::uint32_t index, std::uint8_t tcp_flags, direction way) noexcept;
@@ -254,15 +263,17 @@ private:
   void plan(std::uint32_t tenant, const five_tuple& forward, const path_program& path, flow_plan& out) const noexcept;
   [[nodiscard]] std::uint32_t install(const install_flow& order, std::uint32_t path_slot, const flow_plan& planned,
                                       displaced_holds& displaced, std::uint32_t asked = none) noexcept;
+  void tell_not_begun(const install_flow& order) noexcept;
   [[nodiscard]] bool program(std::uint32_t index, const flow_plan& planned, displaced_holds& displaced,
                              std::optional<place> is_entered = std::nullopt) noexcept;
-  [[nodiscard]] bool may_begin_flow() noexcept;
+  [[nodiscard]] bool may_begin_flow(bool of_modest = false) noexcept;
   void pass(arrival& in) noexcept;
   void install_by_eid(arrival& in) noexcept;
   void ask_agent(arrival& in, packet_in_reason reason, std::uint64_t rule_cookie) noexcept;
   void ask_agent_for_path(arrival& in, std::uint32_t path) noexcept;
   [[nodiscard]] bool raise(std::uint32_t hold, arrival& in, std::uint64_t rule_cookie) noexcept;
-  [[nodiscard]] drop_verdict refused_question(port_id from) noexcept;
+  [[nodiscard]] bool is_modest(flow_origin from) noexcept;
+  [[nodiscard]] drop_verdict refused_question(port_id from, bool of_modest = false) noexcept;
   void close_hold(std::uint32_t hold) noexcept;
   void hold_behind(std::uint32_t hold, arrival& in) noexcept;
   void release(std::uint32_t hold) noexcept;
@@ -275,12 +286,20 @@ private:
   void note_held() noexcept;
   void end_flow(std::uint32_t index, removal why) noexcept;
   [[nodiscard]] std::uint32_t make_flow(flow::kind what, std::uint32_t tenant, const five_tuple& forward) noexcept;
+  void evict_for(std::size_t flows, std::size_t entries, std::uint32_t spared = none) noexcept;
   [[nodiscard]] bool revive(const arrival& in) noexcept;
+
+  // edge_switch_upkeep.cpp: what concerns all flows
+  void keep_up() noexcept;
+  [[nodiscard]] std::uint64_t upkeep_deadline() const noexcept;
   void end_due_flows() noexcept;
+  [[nodiscard]] bool has_its_path(std::uint32_t index) const noexcept;
   void program_again(std::uint32_t index) noexcept;
-  void follow_paths() noexcept;
+  void begin_sweep() noexcept;
+  void sweep() noexcept;
+  [[nodiscard]] bool revalidate(std::uint32_t index) noexcept;
   void list_some_flows() noexcept;
-  void tell_restored_paths() noexcept;
+  void tell_of_paths() noexcept;
 
   // edge_switch_output.cpp: out
   void take_step(arrival& in, const path_program& path, path_step step, const eid_route* route) noexcept;
@@ -295,7 +314,7 @@ private:
   void encapsulate_to(arrival& in, const ip_address& rloc, const overlay_header& header) noexcept;
   [[nodiscard]] drop_verdict encapsulate_traced(arrival& in, const tunnel_table::way& way,
                                                 const overlay_header& header) noexcept;
-  void send(const port_config& port, const ip_address& hop, const packet& frame) noexcept;
+  void send(const port_config& port, const ip_address& hop, const packet& frame, bool is_expected = true) noexcept;
   void send_to(const port_config& port, const mac_address& neighbour, const packet& frame) noexcept;
   void learn(const port_config& port, const ip_address& address, const mac_address& mac, bool create) noexcept;
   void announce(const port_config& port) noexcept;
@@ -321,11 +340,10 @@ private:
   void execute(stop_trace& order) noexcept;
   void execute(probe& order) noexcept;
   void execute(send_check& order) noexcept;
-  template <class Predicate>
-  void end_flows_if(Predicate&& ends) noexcept;
 
   // edge_switch_probe.cpp
   [[nodiscard]] drop_verdict probe_packet(arrival& in) noexcept;
+  [[nodiscard]] bool would_stay(const arrival& in, std::uint32_t index) const noexcept;
   [[nodiscard]] drop_verdict probe_entry(const arrival& in, flow_table::entry entry) noexcept;
   [[nodiscard]] drop_verdict probe_miss(const arrival& in, const port_config& port) noexcept;
   [[nodiscard]] drop_verdict probe_route(const arrival& in, const overlay_header& header) noexcept;
@@ -362,6 +380,8 @@ private:
     port_id tenant = 0;
   };
   std::vector<port_budget> budgets_{max_ports};
+  /// By flow_origin::source.
+  std::vector<token_bucket> sources_{flow_shares::sources};
   /// By slot: by which ports the answer and the question come back. `no_port` for both: none was sent.
   struct check_way {
     port_id asked_by = no_port, answered_by = no_port;
@@ -373,16 +393,20 @@ private:
   /// Whether the classifier tells by the way who passes.
   bool common_passes_ = false;
 
-  /// Flows still to be looked at since a path was re-steered, and the next of them.
-  std::uint32_t to_follow_ = 0, next_to_follow_ = 0;
+  /// Flows still to be looked at since a path changed or went, or one of these ports; of how many; and the last that
+  /// was.
+  std::uint32_t to_sweep_ = 0, swept_below_ = 0, last_swept_ = 0;
+  std::bitset<max_ports> gone_ports_;
+  /// Until when upkeep waits for the agent.
+  std::uint64_t rests_until_ns_ = 0;
   /// Flows below it are still to be listed; when the next of them are.
   std::uint32_t to_list_ = 0;
   std::uint64_t list_at_ns_ = UINT64_MAX;
   /// By arm and tag, the slot of the path whose packets have it there; a path that has left it is found out by asking
   /// it.
   std::vector<std::array<std::uint32_t, max_path_vlan + 1>> tagged_{max_ports};
-  /// Of the flow file, those the agent was not told of yet.
-  std::vector<std::uint32_t> restored_paths_;
+  /// Paths that the agent does not know to be here, and is yet to be told of: of the flow file, or kept as used.
+  std::vector<std::uint32_t> untold_paths_;
   /// So many orders of the agent are looked at together, while as many before them are executed.
   static constexpr std::size_t orders_together = 8;
   /// Of those seen ahead, in a ring from the next one to be executed on: what each will enter. Only orders change what

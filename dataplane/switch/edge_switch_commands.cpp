@@ -7,8 +7,6 @@ namespace glocal::dataplane {
 
 bool edge_switch::execute_commands(std::uint64_t now_ns, tx_sink& out) noexcept {
   begin(now_ns, out);
-  if (!restored_paths_.empty()) [[unlikely]]
-    tell_restored_paths();
   std::size_t executed = 0;
   for (; executed < max_commands_at_once; ++executed) {
     if (seen_orders_ <= orders_together)
@@ -25,6 +23,8 @@ bool edge_switch::execute_commands(std::uint64_t now_ns, tx_sink& out) noexcept 
     --seen_orders_;
     seen_packets_ -= seen_packets_ > 0;
   }
+  if (!untold_paths_.empty()) [[unlikely]]
+    tell_of_paths();
   finish();
   return executed > 0;
 }
@@ -62,20 +62,10 @@ void edge_switch::look_ahead() noexcept {
   lines.send_for_all();
 }
 
-/// O(flows): about a millisecond for a full table, for events as rare as a port or a path that goes away.
-template <class Predicate>
-void edge_switch::end_flows_if(Predicate&& ends) noexcept {
-  for (std::uint32_t i = 0; i < flows_.high_water(); ++i)
-    if (flows_[i].what != flow::kind::free && ends(i)) {
-      if (flows_[i].what == flow::kind::pending)
-        drop_held(flows_[i].hold, drop_reason::unknown_port);
-      end_flow(i, removal::evicted);
-    }
-}
-
 void edge_switch::execute(add_port& order) noexcept {
   const auto id = order.port->id;
   ports_.put(*order.port);
+  gone_ports_[id] = false;
   tunnels_.clear();
   budgets_[id].tenant = id;
   for (port_id other = 0; other < id; ++other)
@@ -89,11 +79,10 @@ void edge_switch::execute(remove_port& order) noexcept {
   const auto id = order.id;
   if (ports_.find(id) == nullptr)
     return counters_.commands_refused.add();
-  // Flows whose path has left the port and that had no packet since go on without it.
-  for (std::uint32_t i = 0; i < flows_.high_water(); ++i)
-    if (flows_[i].what == flow::kind::on_path && flows_.enters_by(i, id) && !is_fresh(i, false))
-      program_again(i);
-  end_flows_if([&](std::uint32_t flow) { return flows_.enters_by(flow, id); });
+  if (counters_.ports[id].flows_now.value() > 0) {
+    gone_ports_[id] = true;
+    begin_sweep();
+  }
   neighbours_.remove_port(id, [this](std::uint32_t gone) { drop_unresolved(gone); });
   tunnels_.clear();
   ports_.remove(id);
@@ -130,8 +119,8 @@ void edge_switch::execute(set_path& order) noexcept {
     return;
   }
   const auto hold = slot.what == path_table::state::pending ? slot.hold : none;
-  if (slot.what == path_table::state::known)
-    to_follow_ = flows_.high_water();
+  if (slot.what == path_table::state::known && flows_.flows_on(index) > 0)
+    begin_sweep();
   std::swap(slot.program, order.path);
   slot.what = path_table::state::known;
   learn_tags(index);
@@ -148,10 +137,14 @@ void edge_switch::execute(remove_path& order) noexcept {
   const auto index = paths_.find(order.id);
   if (index == none)
     return counters_.commands_refused.add();
+  const bool is_used = flows_.flows_on(index) > 0;
+  // Where there is no room to tell, it goes: a path that nobody watches would not follow its instances.
+  if (order.unless_used && is_used && untold_paths_.size() < untold_paths_.capacity())
+    return untold_paths_.push_back(order.id);
   if (paths_[index].what == path_table::state::pending)
     drop_held(paths_[index].hold, drop_reason::unknown_path);
-  end_flows_if(
-      [&](std::uint32_t flow) { return flows_[flow].what == flow::kind::on_path && flows_[flow].path_slot == index; });
+  if (is_used)
+    begin_sweep();
   file_.erase_path(index);
   paths_.remove(index);
 }
@@ -171,6 +164,7 @@ void edge_switch::execute(install_flow& order) noexcept {
     counters_.commands_refused.add();
     if (asked != none)
       flows_.remove(asked);
+    tell_not_begun(order);
   }
   if (hold != none && !waits_for_path) {
     if (installed) {

@@ -28,8 +28,13 @@ drop_reason unmatched(packet_in_reason asked) noexcept {
 // --- Flows ----------------------------------------------------------------------------------------------------------
 
 /// As is_fresh(); if not, the flow was brought up to date or ended, and the caller looks again.
-bool edge_switch::is_current(std::uint32_t index, const arrival& in) noexcept {
+bool edge_switch::is_current(flow_table::entry entry, const arrival& in) noexcept {
+  const auto index = entry.flow;
   auto& flow = flows_[index];
+  if (flow.eid_generation != eid_generation_) [[unlikely]] {
+    const auto [ahead, back] = routes_of(in.where.tenant(), in.parsed.tuple);
+    follow_eids(flow, entry.step.way, ahead, back);
+  }
   if (is_fresh(index, may_begin_connection(in.parsed.tuple.protocol, in.parsed.tcp_flags))) [[likely]]
     return true;
   if (flow.what == flow::kind::on_path)
@@ -69,22 +74,29 @@ std::uint32_t edge_switch::install(const install_flow& order, std::uint32_t path
     flows_.remove(asked);
   if (index == none) {
     index = first_entry ? asked : make_flow(flow::kind::on_path, order.tenant, order.forward);
-    if (index == none)
+    if (index == none) {
+      tell_not_begun(order);
       return none;
+    }
     flows_.about(index).idle_ns = nanoseconds(config_.idle_timeout);
     if (!flows_.name_connection(index, planned.name)) {
       flows_.remove(index);
+      tell_not_begun(order);
       return none;
     }
   }
   auto& flow = flows_[index];
   auto& identity = flows_.about(index);
-  const bool is_there =
-      flow.what == flow::kind::on_path && flow.path_slot == path_slot && identity.forward == order.forward;
+  const bool is_there = flow.what == flow::kind::on_path && flow.path_slot == path_slot &&
+                        identity.path == order.path && identity.forward == order.forward;
   // At the edge that decided, only the agent's word moves a flow; a packet that says otherwise is late.
   if (!is_there && identity.owner && !order.owner)
     return index;
   identity.owner = identity.owner || order.owner;
+  if (!identity.owner)
+    flows_.let_go(index);
+  else if (!flows_.is_kept(index))
+    flows_.keep(index, flows_.origin_of(no_port, order.tenant, order.forward.source));
   if (identity.owner)
     flows_.count_on(index, paths_[path_slot].account);
   if (order.cookie != 0)
@@ -101,8 +113,7 @@ std::uint32_t edge_switch::install(const install_flow& order, std::uint32_t path
 
   if (!first_entry)
     flows_.clear_entries(index); // of the direction it had
-  flow.what = flow::kind::on_path;
-  flow.path_slot = path_slot;
+  flows_.put_on(index, path_slot);
   identity.forward = order.forward;
   identity.path = order.path;
   if (!program(index, planned, displaced, first_entry)) {
@@ -114,9 +125,15 @@ std::uint32_t edge_switch::install(const install_flow& order, std::uint32_t path
   return index;
 }
 
+/// Its row is in the store, and would stay there.
+void edge_switch::tell_not_begun(const install_flow& order) noexcept {
+  if (order.owner && flows_.find_connection(order.tenant, order.forward) == none && !border_.emit(never_begun(order)))
+    counters_.events_lost.add();
+}
+
 void edge_switch::plan(std::uint32_t tenant, const five_tuple& forward, const path_program& path,
                        flow_plan& out) const noexcept {
-  out.routes = {eids_->lookup(tenant, forward.destination), eids_->lookup(tenant, forward.source)};
+  out.routes = routes_of(tenant, forward);
   const auto entries = out.program.emplace(tenant, out.routes[1], out.routes[0], path).entries();
   const packed_connection connection{forward};
   out.name = flows_.name_of(tenant, connection);
@@ -131,14 +148,14 @@ bool edge_switch::program(std::uint32_t index, const flow_plan& planned, displac
   auto& flow = flows_[index];
   const auto& slot = paths_[flow.path_slot];
   flow.path_generation = slot.generation;
-  flow.eid_generation = eid_generation_;
-  flow.routes = planned.routes;
+  set_routes(flow, planned.routes);
   const auto wanted = planned.program->entries();
   flows_.count_here(index, wanted.empty() ? flow::no_account : slot.account);
   if (is_entered && std::ranges::find(wanted, flow_entry{*is_entered, {}}) == wanted.end()) {
     flows_.clear_entries(index);
     is_entered.reset();
   }
+  evict_for(0, wanted.size() - (is_entered ? 1 : 0), index);
   for (std::size_t i = 0; i < wanted.size(); ++i) {
     const auto& [where, step] = wanted[i];
     if (is_entered && wanted[i] == flow_entry{*is_entered, {}})
@@ -155,8 +172,9 @@ bool edge_switch::program(std::uint32_t index, const flow_plan& planned, displac
   return true;
 }
 
-bool edge_switch::may_begin_flow() noexcept {
-  if (new_flows_left_ == 0)
+/// Of a port that is behind, the last quarter is for modest sources.
+bool edge_switch::may_begin_flow(bool of_modest) noexcept {
+  if (new_flows_left_ <= (of_modest ? 0 : config_.new_flows_when_behind / 4))
     return false;
   --new_flows_left_;
   return true;
@@ -176,15 +194,15 @@ void edge_switch::install_by_eid(arrival& in) noexcept {
   const auto tuple = flow_of(in);
   const auto* route = eids_->lookup(tenant, tuple.destination);
   auto index = flows_.find_connection(tenant, tuple);
-  if (index != none && flows_[index].what == flow::kind::by_eid && flows_[index].eid_generation != eid_generation_) {
+  if (index != none && flows_[index].what == flow::kind::by_eid &&
+      flows_[index].ends != ends_of(routes_of(tenant, flows_.about(index).forward))) {
     flows_.remove(index); // the other direction's source is to be checked again as well
     index = none;
   }
   if (index == none && (index = make_flow(flow::kind::by_eid, tenant, tuple)) != none) {
     auto& made = flows_[index];
-    made.eid_generation = eid_generation_;
     made.rules_generation = rules_generation_;
-    made.routes = {route, eids_->lookup(tenant, tuple.source)};
+    set_routes(made, {route, eids_->lookup(tenant, tuple.source)});
     flows_.about(index).idle_ns = nanoseconds(config_.idle_timeout);
     flows_.schedule(index);
     if (flows_.name_connection(index))
@@ -223,17 +241,22 @@ void edge_switch::end_flow(std::uint32_t index, removal why) noexcept {
   flows_.remove(index);
 }
 
-/// A flow without entries; of a full table another gives way if the configuration says so. `none` when there is no
-/// room.
+/// A flow without entries; `none` when there is no room.
 std::uint32_t edge_switch::make_flow(flow::kind what, std::uint32_t tenant, const five_tuple& forward) noexcept {
-  const auto index = flows_.create(what, tenant, forward, now_ns_);
-  if (index != none || config_.when_full == switch_config::eviction::refuse)
-    return index;
-  const auto victim = flows_.find_victim();
-  if (victim == none)
-    return none;
-  end_flow(victim, removal::evicted);
+  evict_for(1, 1);
   return flows_.create(what, tenant, forward, now_ns_);
+}
+
+/// Makes room for so many flows and entries, if the configuration says so and as far as there are victims.
+void edge_switch::evict_for(std::size_t flows, std::size_t entries, std::uint32_t spared) noexcept {
+  // A victim may have no entries, so its end is no sure step ahead.
+  for (std::size_t ended = 0; flows_.free_flows() < flows || flows_.free_entries() < entries; ++ended) {
+    const bool may_evict = config_.when_full == switch_config::eviction::oldest && ended < max_flow_entries;
+    const auto victim = may_evict ? flows_.find_victim(spared) : none;
+    if (victim == none)
+      return;
+    end_flow(victim, removal::evicted);
+  }
 }
 
 /// Programs the flow this packet is of, if it is one the flow file knew. True when its entries are there now.
@@ -250,83 +273,19 @@ bool edge_switch::revive(const arrival& in) noexcept {
         (is_checked && !is_source_attached(in)))
       return false;
     const auto& [forward, tenant] = std::tie(flows_.about(index).forward, flows_.about(index).tenant);
-    flow.eid_generation = eid_generation_;
     flow.rules_generation = rules_generation_;
-    flow.routes = {eids_->lookup(tenant, forward.destination), eids_->lookup(tenant, forward.source)};
+    set_routes(flow, routes_of(tenant, forward));
     const auto way = forward == flow_of(in) ? direction::forward : direction::reverse;
     if (!flows_.add_entry(index, in.where, {way, 0}))
       return false;
   } else {
-    flow.path_generation = paths_[flow.path_slot].generation - 1; // out of date, so that it is programmed
-    if (is_current(index, in) || flows_[index].what != flow::kind::on_path)
+    program_again(index);
+    if (!flows_.about(index).is_restored) // it has ended
       return false;
   }
   flows_.about(index).is_restored = false;
   counters_.flows_waiting.decrement();
   return true;
-}
-
-/// A quarter of a million a second, which is about what the store takes.
-void edge_switch::list_some_flows() noexcept {
-  constexpr std::chrono::milliseconds pause{1};
-  for (auto left = config_.timers_at_once; left > 0 && to_list_ > 0 && border_.has_room_to_spare(); --left)
-    if (const auto& identity = flows_.about(--to_list_); identity.owner)
-      (void)border_.emit(flow_listed{identity.tenant, identity.forward, identity.path});
-  list_at_ns_ = to_list_ > 0 ? now_ns_ + nanoseconds(pause) : UINT64_MAX;
-}
-
-/// The agent resolves and watches a path it is told of in this way, or has it removed.
-void edge_switch::tell_restored_paths() noexcept {
-  while (!restored_paths_.empty()) {
-    packet_in news;
-    news.reason = packet_in_reason::path_miss;
-    news.spi = spi_of(restored_paths_.back(), direction::forward);
-    news.hold = no_hold;
-    news.received_ns = now_ns_;
-    if (!border_.emit(news))
-      return;
-    restored_paths_.pop_back();
-  }
-}
-
-/// A path was re-steered: its flows that are silent are programmed anew as well, a few between two bursts, so that what
-/// is counted at the arms of a function is what still crosses it.
-void edge_switch::follow_paths() noexcept {
-  for (auto left = std::min<std::size_t>(to_follow_, config_.timers_at_once); left > 0; --left, --to_follow_) {
-    if (next_to_follow_ >= flows_.high_water())
-      next_to_follow_ = 0;
-    const auto index = next_to_follow_++;
-    if (flows_[index].what != flow::kind::on_path || flows_.about(index).is_restored ||
-        flows_[index].path_generation == paths_[flows_[index].path_slot].generation)
-      continue;
-    program_again(index);
-  }
-}
-
-void edge_switch::program_again(std::uint32_t index) noexcept {
-  counters_.flows_resteered.add();
-  flows_.clear_entries(index);
-  displaced_holds displaced;
-  plan(flows_.about(index).tenant, flows_.about(index).forward, paths_[flows_[index].path_slot].program, plan_);
-  if (!program(index, plan_, displaced))
-    end_flow(index, removal::evicted);
-  release(displaced);
-}
-
-void edge_switch::end_due_flows() noexcept {
-  flows_.timers().expire(now_ns_, config_.timers_at_once, [this](std::uint32_t index) {
-    const auto& flow = flows_[index];
-    const auto& identity = flows_.about(index);
-    const auto linger = nanoseconds(config_.closed_linger);
-    const bool is_closing = flow.is_closed() && linger < identity.idle_ns;
-    const bool is_over = identity.hard_ns != 0 && now_ns_ - identity.created_ns >= identity.hard_ns;
-    if (now_ns_ - flow.last_used_ns >= (is_closing ? linger : identity.idle_ns))
-      end_flow(index, is_closing ? removal::closed : identity.ends_as);
-    else if (is_over)
-      end_flow(index, removal::hard);
-    else
-      flows_.schedule(index, is_closing ? flow.last_used_ns + linger : UINT64_MAX);
-  });
 }
 
 // --- Holds ----------------------------------------------------------------------------------------------------------
@@ -336,14 +295,23 @@ void edge_switch::note_held() noexcept {
     counters_.held_peak.set(held());
 }
 
-/// Policing: before anything is taken for the flow, so that what is refused costs nobody anything.
-drop_verdict edge_switch::refused_question(port_id from) noexcept {
+/// Counts a new flow of that source.
+bool edge_switch::is_modest(flow_origin from) noexcept {
+  return config_.packet_ins_of_modest != 0 &&
+         sources_[from.source].take(token_rate::of(config_.packet_ins_of_modest, nanoseconds(config_.modest_burst)),
+                                    now_ns_);
+}
+
+/// Policing: before anything is taken for the flow, so that what is refused costs nobody anything. What modest sources
+/// take beyond the others' burst, those wait for: the port's rate holds for all together.
+drop_verdict edge_switch::refused_question(port_id from, bool of_modest) noexcept {
   if (from >= max_ports)
     return {};
   auto& budget = budgets_[from];
-  if (budget.holds > holds_.free_holds())
+  const std::size_t reserve = of_modest ? 2 : 1;
+  if (budget.holds > reserve * std::min(holds_.free_holds(), holds_.free_items()))
     return drop_reason::held_port_full;
-  const auto burst = nanoseconds(config_.packet_in_burst);
+  const auto burst = reserve * nanoseconds(config_.packet_in_burst);
   if (!budget.packet_ins.take(token_rate::of(config_.packet_ins_per_port, burst), now_ns_) ||
       !budgets_[budget.tenant].tenant_packet_ins.take(token_rate::of(config_.packet_ins_per_tenant, burst), now_ns_))
     return drop_reason::packet_in_policed;
@@ -351,15 +319,20 @@ drop_verdict edge_switch::refused_question(port_id from) noexcept {
 }
 
 void edge_switch::ask_agent(arrival& in, packet_in_reason reason, std::uint64_t rule_cookie) noexcept {
-  if (!may_begin_flow())
-    return drop(in.frame, drop_reason::overload);
-  // What comes from sites is policed as a whole, by the port on the underlay.
+  // What comes from sites is policed by the port on the underlay.
   const auto from = in.where.is_site() ? in.frame.in_port : in.where.port();
-  if (const auto refused = refused_question(from))
+  const auto origin = flows_.origin_of(from, in.where.tenant(), in.parsed.tuple.source);
+  const bool of_modest = is_modest(origin);
+  if (!may_begin_flow(of_modest))
+    return drop(in.frame, drop_reason::overload);
+  if (!flows_.has_share_for(origin))
+    return drop(in.frame, drop_reason::table_share_full);
+  if (const auto refused = refused_question(from, of_modest))
     return drop(in.frame, *refused);
   const auto flow = make_flow(flow::kind::pending, in.where.tenant(), flow_of(in));
   if (flow == none)
     return drop(in.frame, drop_reason::table_full);
+  flows_.keep(flow, origin);
   if (!flows_.add_entry(flow, in.where, {})) {
     flows_.remove(flow);
     return drop(in.frame, drop_reason::table_full);
@@ -431,6 +404,9 @@ void edge_switch::close_hold(std::uint32_t hold) noexcept {
 }
 
 void edge_switch::hold_behind(std::uint32_t hold, arrival& in) noexcept {
+  // The last eighth is for first packets: some dozen flows that wait could take it all.
+  if (holds_.free_items() <= config_.held_packets / 8)
+    return drop(in.frame, drop_reason::held_total_full);
   switch (holds_.append(hold, in)) {
   case flow_holds::outcome::held:
     if (in.frame.is_traced()) [[unlikely]]

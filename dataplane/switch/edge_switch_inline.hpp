@@ -30,6 +30,21 @@ inline bool edge_switch::is_fresh(std::uint32_t index, bool may_begin) const noe
   return true;
 }
 
+inline void edge_switch::set_routes(flow& of, const std::array<const eid_route*, 2>& routes) const noexcept {
+  of.routes = routes;
+  of.ends = ends_of(routes);
+  of.eid_generation = eid_generation_;
+}
+
+/// The EID table is another, as it is whenever any host of the network moves. A flow whose ends are where they were
+/// keeps its entries. @param ahead, back routes to destination and source of its packets that go `way`.
+inline void edge_switch::follow_eids(flow& of, direction way, const eid_route* ahead,
+                                     const eid_route* back) const noexcept {
+  const auto routes = way == direction::forward ? std::array{ahead, back} : std::array{back, ahead};
+  if ((of.what == flow::kind::on_path || of.what == flow::kind::by_eid) && ends_of(routes) == of.ends)
+    set_routes(of, routes);
+}
+
 inline void edge_switch::touch(std::uint32_t index, std::uint32_t ip_bytes, std::uint8_t tcp_flags,
                                direction way) noexcept {
   auto& used = flows_[index];

@@ -73,6 +73,7 @@ TEST_CASE("an end that finds no room in the ring is told later") {
     decide(it, it.packet_ins().at(0), elsewhere());
   }
   it.order(remove_path{path});
+  it.advance(1ms);
   CHECK(it.events().size() == 2);
   it.advance(2s);
   const auto late = it.events();
@@ -89,6 +90,7 @@ TEST_CASE("the agent ends a flow, a path and a port") {
     (void)it.sent();
   };
   const auto reasons = [&] {
+    it.advance(1ms);
     std::vector<removal> out;
     for (const auto& each : it.events())
       out.push_back(std::get<flow_removed>(each).why);
@@ -133,6 +135,7 @@ TEST_CASE(
   it.order(set_path{elsewhere()});
   it.order(remove_port{in_arm});
   it.order(remove_port{out_arm});
+  it.advance(1ms);
   it.receive(host, request(1, tcp_flag::ack).build());
   it.receive(host, request(2, tcp_flag::ack).build());
   CHECK(it.sent_flows() == flows{"1 100/255 1>80", "1 100/255 2>80"});
@@ -170,72 +173,6 @@ TEST_CASE("new rules take new connections and leave established ones alone") {
   CHECK(it.packet_ins().size() == 1);
   it.receive(host, query(1).build());
   CHECK(it.sent().size() == 1);
-}
-
-TEST_CASE("a next hop is asked for once per interval, then its packets go out in order or are dropped") {
-  edge it;
-  const auto to_neighbour = [](std::uint16_t port) {
-    return packet_builder{}.ip("10.1.0.7", "10.1.0.99").udp(port, 1).build();
-  };
-  it.receive_burst(host, {to_neighbour(1), to_neighbour(2), to_neighbour(3), to_neighbour(4)});
-  CHECK(it.new_drops() == "held_flow_full 1"); // 3 per neighbour
-  auto out = it.sent();
-  REQUIRE(out.size() == 1);
-  CHECK(out[0].frame == arp_request(edge_mac, "10.1.0.1", "10.1.0.99"));
-  it.advance(150ms);
-  CHECK(it.sent().size() == 1);
-  it.receive(host, arp_reply(host_mac, "10.1.0.99", edge_mac, "10.1.0.1"));
-  CHECK(it.sent_flows() == flows{"0 1>1", "0 2>1", "0 3>1"});
-  it.advance(1s);
-  CHECK(it.sent().empty());
-
-  it.receive(host, packet_builder{}.ip("10.1.0.7", "10.1.0.98").udp(1, 1).build());
-  it.advance(749ms);
-  CHECK(it.new_drops() == "none");
-  it.advance(1ms);
-  CHECK(it.new_drops() == "neighbour_unresolved 1");
-  CHECK(it.sent().size() == 5);
-}
-
-TEST_CASE("neighbours are learned from answers to questions and from who is on the link, from nobody else") {
-  edge it;
-  const mac_address thief{{2, 0, 0, 0, 0, 0x66}};
-  const auto probe = packet_builder{}.ip("10.1.0.7", "10.1.0.50").udp(1, 1).build();
-  it.receive(host, arp_reply(thief, "10.1.0.50", edge_mac, "10.1.0.1")); // unasked
-  it.receive(host, probe);
-  auto out = it.sent();
-  REQUIRE(out.size() == 1);
-  CHECK(parsed(out[0].frame).kind == packet_kind::arp);
-  // Nobody can take the gateway's own address, nor announce one that is not on this link.
-  it.receive(host, arp_request(thief, "192.0.1.254", "10.1.0.1"));
-  it.receive(host, arp_request(thief, "10.1.0.1", "10.1.0.1"));
-  (void)it.sent();
-  it.receive(host, arp_reply(broadcast_mac, "10.1.0.50", edge_mac, "10.1.0.1")); // would flood the link
-  CHECK(it.sent().empty());
-  it.receive(host, arp_reply(host_mac, "10.1.0.50", edge_mac, "10.1.0.1"));
-  CHECK(it.sent_flows() == flows{"0 1>1"});
-}
-
-TEST_CASE("a neighbour that answers no more is given up, one that does is asked rarely") {
-  edge it;
-  const auto packet = packet_builder{}.ip("203.0.113.9", "10.1.0.7").udp(1, 1).build();
-  it.receive(under, from_overlay(packet, {}));
-  CHECK(it.sent().size() == 1);
-  it.advance(30s);
-  it.receive(under, from_overlay(packet, {})); // used while it is asked again
-  CHECK(it.sent().size() == 2);
-  for (int i = 0; i < 4; ++i) {
-    it.advance(150ms);
-    it.receive(under, from_overlay(packet, {}));
-  }
-  it.advance(150ms);
-  (void)it.sent();
-  it.receive(under, from_overlay(packet, {}));
-  const auto out = it.sent();
-  REQUIRE(out.size() == 1); // only the question: the packet waits
-  CHECK(parsed(out[0].frame).kind == packet_kind::arp);
-  it.receive(host, arp_reply(host_mac, "10.1.0.7", edge_mac, "10.1.0.1"));
-  CHECK(it.sent_flows() == flows{"0 1>1"});
 }
 
 TEST_CASE("a full table costs a flow its entry, never the packets of others") {
@@ -364,6 +301,7 @@ TEST_CASE("a flow that moves to a path of another account is counted there") {
   CHECK(paths[1].flows.value() == 1);
   CHECK(paths[2].flows_now.value() == 1);
   it.order(remove_path{path + 2});
+  it.advance(1ms);
   CHECK(paths[2].flows_now.value() == 0);
   CHECK(it.channel.statistics().flows_removed[static_cast<std::size_t>(removal::evicted)].value() == 1);
 }

@@ -82,7 +82,8 @@ void edge_switch::deliver(arrival& in, port_id id, std::uint16_t vlan) noexcept 
     clamp_mss(in.frame.data, in.parsed, port->mtu);
   if (const auto bad = set_vlan(in.frame, in.parsed, vlan)) // a tag belongs to the link it came by
     return drop(in.frame, *bad);
-  send(*port, next_hop(*port, in.parsed.tuple.destination), in.frame);
+  const auto hop = next_hop(*port, in.parsed.tuple.destination);
+  send(*port, hop, in.frame, in.is_reply || hop != in.parsed.tuple.destination);
 }
 
 void edge_switch::encapsulate_to(arrival& in, const ip_address& rloc, const overlay_header& header) noexcept {
@@ -127,16 +128,20 @@ void edge_switch::send_to(const port_config& port, const mac_address& neighbour,
 }
 
 /// To the neighbour `hop` on the link of `port`, or into its hold until its MAC address is known.
-void edge_switch::send(const port_config& port, const ip_address& hop, const packet& frame) noexcept {
+/// @param is_expected see neighbour_table::may_wait().
+void edge_switch::send(const port_config& port, const ip_address& hop, const packet& frame, bool is_expected) noexcept {
   if (const auto* to = hop.is_v4() ? neighbours_.find_ready(port.id, hop.v4_value(), now_ns_) : nullptr)
     return send_to(port, *to, frame);
-  const auto [index, ask] = neighbours_.use(port.id, hop, now_ns_);
+  const bool may_wait = neighbours_.may_wait(port.id, is_expected);
+  const auto [index, ask] = neighbours_.use(port.id, hop, now_ns_, may_wait);
   if (index == none)
     return drop(frame, drop_reason::neighbour_unresolved);
   if (ask)
     solicit(neighbours_[index]);
   if (neighbours_[index].resolved)
     return send_to(port, neighbours_[index].mac, frame);
+  if (!may_wait)
+    return drop(frame, drop_reason::neighbour_unresolved);
   switch (neighbours_.hold(index, frame, now_ns_)) {
   case neighbour_table::holds::outcome::held:
     if (frame.is_traced()) [[unlikely]]

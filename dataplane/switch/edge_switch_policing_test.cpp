@@ -37,6 +37,17 @@ struct shared_edge : edge {
     return packet_ins().size();
   }
 
+  /// Of `count` new flows of that source, each decided at once, those that begin.
+  std::size_t begun(port_id port, const std::string& source, int count, const path_program& chain = elsewhere()) {
+    const auto before = channel.statistics().flows_installed.value();
+    for (int i = 0; i < count; ++i) {
+      receive(port, packet_builder{}.ip(source, "203.0.113.9").tcp(next_++, 80, tcp_flag::syn).build());
+      for (const auto& question : packet_ins())
+        decide(*this, question, chain);
+    }
+    return channel.statistics().flows_installed.value() - before;
+  }
+
 private:
   std::uint16_t next_ = 1000;
 };
@@ -103,4 +114,57 @@ TEST_CASE("of a port that is behind few flows begin, and known ones and ARP lose
   CHECK(it.channel.statistics().flows_now.value() == 2); // the query went without an entry
   it.receive_burst(host, {request(3).build(), request(4).build()});
   CHECK(it.packet_ins().size() == 2);
+}
+
+TEST_CASE("a scan leaves room in the table, on its own port and on others, and gives it back") {
+  auto config = bench::small();
+  config.flows = 1000;
+  config.packet_ins_per_port = config.packet_ins_per_tenant = 0;
+  auto chain = elsewhere();
+  SECTION("for flows") {}
+  SECTION("for entries, of which flows through a function here have four") {
+    config.flows = 2000;
+    config.entries_per_flow = 2;
+    chain = here();
+  }
+  shared_edge it{config};
+  for (int round = 0; round < 2; ++round) {
+    CHECK(it.begun(host, "10.1.0.7", 2000, chain) == Approx(860).margin(10));
+    for (std::uint16_t port = 1; port < 1500; ++port) // traffic of no service takes the rest, and gives way
+      it.receive(host, query(port).build());
+    CHECK(it.begun(host, "10.1.0.8", 20, chain) == 20);
+    for (int forged = 10; forged < 250; ++forged)
+      (void)it.begun(host, "10.1.0." + std::to_string(forged), 2, chain);
+    CHECK(it.begun(second, "10.4.0.7", 15, chain) == 15);
+    CHECK(it.drops(drop_reason::table_full) == 0);
+    it.advance(61s);
+    (void)it.events();
+  }
+}
+
+TEST_CASE("a modest source goes first on the port that it shares with a scan") {
+  auto config = bench::small();
+  config.packet_ins_of_modest = 4; // and three at once
+  config.holds = config.held_packets = 64;
+  SECTION("at the port's rate") {
+    config.packet_ins_per_port = 100;
+  }
+  SECTION("at the tenant's") {
+    config.packet_ins_per_tenant = 100;
+  }
+  SECTION("among those that wait") {}
+  shared_edge it{config};
+  CHECK(it.asked(host, 1, 100) < 34);
+  CHECK(it.begun(host, "10.1.0.8", 10) == 3);
+}
+
+TEST_CASE("flows that wait with many packets leave room for the first ones of others") {
+  auto config = bench::small();
+  config.holds = config.held_packets = 64;
+  config.held_packets_per_flow = 32;
+  shared_edge it{config};
+  for (std::uint16_t port = 1; port < 20; ++port)
+    it.receive_burst(host, std::vector(32, syn(1, port)));
+  (void)it.packet_ins();
+  CHECK(it.asked(second, 4, 2) == 2);
 }

@@ -41,13 +41,23 @@ drop_verdict edge_switch::probe_packet(arrival& in) noexcept {
   return entry ? probe_entry(in, entry) : probe_miss(in, *port);
 }
 
+/// Whether the packet would leave the entries of its flow as they are.
+bool edge_switch::would_stay(const arrival& in, std::uint32_t index) const noexcept {
+  const auto& flow = flows_[index];
+  const bool may_begin = may_begin_connection(in.parsed.tuple.protocol, in.parsed.tcp_flags);
+  if (flow.what != flow::kind::by_eid)
+    return is_fresh(index, may_begin);
+  return flow.ends == ends_of(routes_of(in.where.tenant(), flows_.about(index).forward)) &&
+         (flow.rules_generation == rules_generation_ || !may_begin);
+}
+
 drop_verdict edge_switch::probe_entry(const arrival& in, flow_table::entry entry) noexcept {
   const auto& flow = flows_[entry.flow];
   const auto& identity = flows_.about(entry.flow);
   const auto& port = *ports_.find(in.frame.in_port);
   auto step = entry.step;
-  if (!is_fresh(entry.flow, may_begin_connection(in.parsed.tuple.protocol, in.parsed.tcp_flags))) {
-    if (flow.what != flow::kind::on_path)
+  if (!would_stay(in, entry.flow)) {
+    if (flow.what != flow::kind::on_path || !has_its_path(entry.flow))
       return probe_miss(in, port); // it would be removed
     // It would be programmed again: by what the path and the EIDs are now.
     const auto program = flow_program::make(identity.tenant, identity.forward, paths_[flow.path_slot].program, *eids_);

@@ -118,7 +118,10 @@ std::size_t edge_switch::follow_way_hits(std::size_t from, std::size_t count) no
 }
 
 [[gnu::noinline]] bool edge_switch::forward_simple_hit(const simple_arrival& in, flow_table::entry entry) noexcept {
-  const auto& flow = flows_[entry.flow];
+  auto& flow = flows_[entry.flow];
+  if (flow.eid_generation != eid_generation_) [[unlikely]]
+    if (const auto* routes = eids_->of_tenant(in.port.where.tenant()))
+      follow_eids(flow, entry.step.way, routes->lookup_v4(in.ip.destination()), routes->lookup_v4(in.ip.source()));
   const bool goes_on = flow.what == flow::kind::on_path || flow.what == flow::kind::by_eid;
   const auto ip_bytes = in.ip.ip_bytes();
   const auto tcp_flags = in.ip.tcp_flags();

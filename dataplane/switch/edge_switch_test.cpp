@@ -138,7 +138,7 @@ TEST_CASE("holds are bounded per flow and in all, and so are packet-ins") {
   for (int i = 0; i < 3; ++i)
     for (std::uint16_t flow = 2; flow < 5; ++flow)
       it.receive(host, request(flow).build());
-  CHECK(it.new_drops() == "held_total_full 1"); // 4 + 4 were held, and 8 more fit
+  CHECK(it.new_drops() == "held_total_full 3"); // 4 + 4 were held, 6 more fit, and 2 places are for first packets
   CHECK(it.packet_ins().size() == 5);
 }
 

@@ -33,7 +33,12 @@ struct alignas(64) flow {
   /// Slot in the path table, and which states of path, EID table and rules the entries were made for.
   std::uint32_t path_slot = none;
   std::uint32_t path_generation = 0, eid_generation = 0, rules_generation = 0;
-  std::uint32_t hold = none;
+  union {
+    /// Of a pending flow.
+    std::uint32_t hold = none;
+    /// Of those that have routes: ends_of() these.
+    std::uint32_t ends;
+  };
   /// Of the path it is counted on; `no_account` when it is another edge's to count.
   std::uint16_t account = no_account;
   kind what = kind::free;
@@ -43,6 +48,23 @@ struct alignas(64) flow {
   [[nodiscard]] bool is_closed() const noexcept { return closed == both_closed; }
 };
 static_assert(sizeof(flow) == 64);
+
+/// What a flow's entries depend on, of its routes: at which port each end is, or behind what. Never `none`.
+[[nodiscard]] inline std::uint32_t ends_of(const std::array<const eid_route*, 2>& routes) noexcept {
+  const auto end_of = [](const eid_route* route) -> std::uint32_t {
+    if (route == nullptr)
+      return max_ports;
+    return route->is_local() ? route->port : max_ports + 1u + static_cast<std::uint32_t>(route->behind);
+  };
+  return end_of(routes[0]) << 16 | end_of(routes[1]);
+}
+
+/// Whose share a flow is of (flow_shares.hpp).
+struct flow_origin {
+  /// `max_ports`: no port's.
+  port_id port = max_ports;
+  std::uint16_t source = 0;
+};
 
 /// TCP tells where a connection begins; of other protocols every packet may be a beginning.
 [[nodiscard]] constexpr bool may_begin_connection(std::uint8_t protocol, std::uint8_t tcp_flags) noexcept {
@@ -54,6 +76,8 @@ struct flow_identity {
   /// As the initiator sends it; for pending and refused flows, as the packet had it.
   five_tuple forward;
   std::uint32_t tenant = 0;
+  /// While it is kept.
+  flow_origin origin;
   std::uint64_t cookie = 0;
   /// Ends after so long without a packet; and, when it is not 0, so long after `created_ns` whatever came.
   std::uint64_t idle_ns = 0, hard_ns = 0, created_ns = 0;

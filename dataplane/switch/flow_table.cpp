@@ -7,6 +7,8 @@ namespace {
 
 /// Flows compared before one is given up: the best of sixteen is among the oldest fifth with 97 % probability.
 constexpr std::uint32_t victims_compared = 16;
+/// Each passes up to 64 kept flows: a million, in some 30 us.
+constexpr std::uint32_t most_victim_steps = 16'384;
 
 } // namespace
 
@@ -14,7 +16,8 @@ flow_table::flow_table(const switch_config& config, counters& counted, flow_file
     : counted_{counted}, file_{file}, live_{file.live()}, identities_{config.flows}, places_{config.flows *
                                                                                              config.entries_per_flow},
       first_place_(config.flows, none), entries_{config.flows * config.entries_per_flow, config.hash_key},
-      names_{config.flows}, timers_{config.flows, static_cast<std::uint64_t>(config.timer_tick.count())} {
+      names_{config.flows}, timers_{config.flows, static_cast<std::uint64_t>(config.timer_tick.count())},
+      shares_{config.flows, config.hash_key}, by_path_slot_(config.paths) {
   populate(std::as_writable_bytes(live_));
   identities_.populate();
   places_.populate();
@@ -44,16 +47,49 @@ std::uint32_t flow_table::create(flow::kind what, std::uint32_t tenant, const fi
   return index;
 }
 
-std::uint32_t flow_table::find_victim() noexcept {
+bool flow_table::has_share_for(flow_origin from) const noexcept {
+  // Where chains have several functions here, entries run out before flows do.
+  const auto room = places_.capacity() * shares_.kept();
+  return shares_.has_room(from, room < identities_.capacity() * kept_entries_ ? room / kept_entries_
+                                                                              : identities_.capacity());
+}
+
+void flow_table::keep(std::uint32_t flow, flow_origin from) noexcept {
+  identities_[flow].origin = from;
+  shares_.add(flow, from);
+  kept_entries_ += entries_of(flow);
+}
+
+void flow_table::let_go(std::uint32_t flow) noexcept {
+  if (!is_kept(flow))
+    return;
+  shares_.remove(flow, identities_[flow].origin);
+  kept_entries_ -= entries_of(flow);
+}
+
+std::size_t flow_table::entries_of(std::uint32_t flow) const noexcept {
+  std::size_t count = 0;
+  for (auto index = first_place_[flow]; index != none; index = places_[index].next)
+    ++count;
+  return count;
+}
+
+std::uint32_t flow_table::find_victim(std::uint32_t spared) noexcept {
   auto best = none;
   bool best_is_scan = false;
-  for (std::uint32_t i = 0; i < victims_compared && i < high_water(); ++i) {
+  auto wanted = std::min<std::size_t>(victims_compared, size() - shares_.kept());
+  for (std::uint32_t steps = 0; wanted > 0 && steps < most_victim_steps; ++steps) {
     if (++victim_hand_ >= high_water())
       victim_hand_ = 0;
+    if (const auto kept = shares_.kept_from(victim_hand_); kept > 0) {
+      victim_hand_ += kept - 1;
+      continue;
+    }
     const auto& candidate = live_[victim_hand_];
-    const bool may_go = candidate.what == flow::kind::by_eid || candidate.what == flow::kind::refused ||
-                        (candidate.what == flow::kind::on_path && !identities_[victim_hand_].owner);
-    if (!may_go)
+    if (candidate.what == flow::kind::free)
+      continue;
+    --wanted;
+    if (victim_hand_ == spared)
       continue;
     const bool is_scan = candidate.packets <= 1;
     if (best == none || is_scan > best_is_scan ||
@@ -86,14 +122,15 @@ bool flow_table::add_entry(std::uint32_t flow, place where, path_step step, cons
   }
   note_change(key);
   first_place_[flow] = index;
+  kept_entries_ += is_kept(flow) ? 1 : 0;
   if (where.is_port())
     counted_.ports[where.port()].flows_now.add();
   return true;
 }
 
-bool flow_table::enters_by(std::uint32_t flow, port_id port) const noexcept {
+bool flow_table::enters_by(std::uint32_t flow, const std::bitset<max_ports>& ports) const noexcept {
   for (auto index = first_place_[flow]; index != none; index = places_[index].next)
-    if (places_[index].where.port() == port)
+    if (const auto where = places_[index].where; where.is_port() && ports[where.port()])
       return true;
   return false;
 }
@@ -104,6 +141,7 @@ void flow_table::erase_entry(std::uint32_t flow, std::uint32_t index) noexcept {
     counted_.ports[gone.where.port()].flows_now.decrement();
   const auto key = key_of(flow, gone);
   entries_.erase(key);
+  kept_entries_ -= is_kept(flow) ? 1 : 0;
   note_change(key);
   places_.release(index);
 }
@@ -114,6 +152,15 @@ void flow_table::clear_entries(std::uint32_t flow) noexcept {
     next = places_[index].next;
     erase_entry(flow, index);
   }
+}
+
+void flow_table::put_on(std::uint32_t flow, std::uint32_t path_slot) noexcept {
+  auto& moved = live_[flow];
+  if (moved.path_slot != none)
+    --by_path_slot_[moved.path_slot];
+  moved.what = flow::kind::on_path;
+  moved.path_slot = path_slot;
+  ++by_path_slot_[path_slot];
 }
 
 void flow_table::count_on(std::uint32_t flow, std::uint16_t account) noexcept {
@@ -139,6 +186,9 @@ void flow_table::count_here(std::uint32_t flow, std::uint16_t account) noexcept 
 
 void flow_table::remove(std::uint32_t flow) noexcept {
   count_here(flow, flow::no_account);
+  let_go(flow);
+  if (const auto slot = live_[flow].path_slot; slot != none)
+    --by_path_slot_[slot];
   file_.erase_flow(flow);
   timers_.cancel(flow);
   if (const auto account = live_[flow].account; account != flow::no_account)
@@ -156,6 +206,17 @@ void flow_table::save(std::uint32_t flow) noexcept {
   file_.write_flow(flow, identities_[flow], live_[flow].what, live_[flow].account);
 }
 
+/// And sends for the lines of their names: to wait for each was a third of the time that an edge took to start.
+void flow_table::read_ahead(std::uint32_t from, std::span<std::optional<flow_file::stored_flow>> out) const noexcept {
+  lines_ahead lines;
+  for (auto& stored : out.first(std::min<std::size_t>(out.size(), file_.flows_to_read() - from))) {
+    stored = file_.read_flow(from++);
+    if (stored)
+      lines.add(line_of_name(name_of(stored->identity.tenant, stored->identity.forward)));
+  }
+  lines.send_for_all();
+}
+
 bool flow_table::restore(std::uint32_t index, const flow_file::stored_flow& stored, std::uint32_t path_slot,
                          std::uint64_t now_ns) noexcept {
   const auto former = live_[index];
@@ -170,12 +231,15 @@ bool flow_table::restore(std::uint32_t index, const flow_file::stored_flow& stor
   made.last_used_ns = former.last_used_ns;
   made.packets = former.packets;
   made.bytes = former.bytes;
-  made.path_slot = path_slot;
   identities_[index] = identity;
   if (!name_connection(index))
     return false;
+  if (path_slot != none)
+    put_on(index, path_slot);
   identities_[index].is_restored = true;
   counted_.flows_waiting.add();
+  if (identity.owner)
+    keep(index, origin_of(no_port, identity.tenant, identity.forward.source));
   if (identity.owner && stored.account != flow::no_account)
     count_on(index, stored.account);
   schedule(index);

@@ -17,6 +17,7 @@
 #include "dataplane/switch/counters.hpp"
 #include "dataplane/switch/flow_file.hpp"
 #include "dataplane/switch/flow_program.hpp"
+#include "dataplane/switch/flow_shares.hpp"
 #include "dataplane/switch/name_index.hpp"
 #include "dataplane/switch/switch_config.hpp"
 
@@ -121,8 +122,19 @@ public:
   [[nodiscard]] std::uint32_t create(flow::kind what, std::uint32_t tenant, const five_tuple& forward,
                                      std::uint64_t now_ns) noexcept;
   /// A flow to give up for a new one: of sixteen, one that asked nothing of anybody and has had one packet (a scan),
-  /// else the one unused for longest. Owned and pending ones are never given up. `none` if there is no other.
-  [[nodiscard]] std::uint32_t find_victim() noexcept;
+  /// else the one unused for longest. Never a kept one, nor `spared`. `none` if no other is near.
+  [[nodiscard]] std::uint32_t find_victim(std::uint32_t spared = none) noexcept;
+  [[nodiscard]] flow_origin origin_of(port_id port, std::uint32_t tenant, const ip_address& source) const noexcept {
+    return shares_.origin_of(port, tenant, source);
+  }
+  /// Whether one more flow from there may be kept (flow_shares.hpp).
+  [[nodiscard]] bool has_share_for(flow_origin from) const noexcept;
+  [[nodiscard]] bool is_kept(std::uint32_t flow) const noexcept { return shares_.kept_from(flow) > 0; }
+  /// It is no victim until let_go(). REQUIRES: it is not kept.
+  void keep(std::uint32_t flow, flow_origin from) noexcept;
+  void let_go(std::uint32_t flow) noexcept;
+  [[nodiscard]] std::size_t free_flows() const noexcept { return identities_.capacity() - size(); }
+  [[nodiscard]] std::size_t free_entries() const noexcept { return places_.capacity() - places_.used(); }
   /// Makes find_connection find it. False when full. REQUIRES: no other flow has that connection key.
   [[nodiscard]] bool name_connection(std::uint32_t flow) noexcept {
     return name_connection(flow, name_of(identities_[flow].tenant, identities_[flow].forward));
@@ -137,6 +149,10 @@ public:
                                const match_table::prepared& key) noexcept;
   /// Removes the entries of `flow`; it keeps its name.
   void clear_entries(std::uint32_t flow) noexcept;
+  /// Makes it a flow on the path that has this slot of the path table.
+  void put_on(std::uint32_t flow, std::uint32_t path_slot) noexcept;
+  /// With those of a former path there that have yet to end.
+  [[nodiscard]] std::uint32_t flows_on(std::uint32_t path_slot) const noexcept { return by_path_slot_[path_slot]; }
   /// Counts the flow on the paths of `account` from now on.
   void count_on(std::uint32_t flow, std::uint16_t account) noexcept;
   /// Counts it as being here, on the paths of `account`; of `no_account`: as not being here.
@@ -159,8 +175,8 @@ public:
   [[nodiscard]] flow_key key_of(std::uint32_t flow) const noexcept {
     return {places_[first_place_[flow]].where, identities_[flow].forward};
   }
-  /// Whether some entry of `flow` is for packets that come in by `port`. Cost: O(entries of the flow).
-  [[nodiscard]] bool enters_by(std::uint32_t flow, port_id port) const noexcept;
+  /// Whether some entry of `flow` is for packets that come in by one of `ports`. Cost: O(entries of the flow).
+  [[nodiscard]] bool enters_by(std::uint32_t flow, const std::bitset<max_ports>& ports) const noexcept;
 
   [[nodiscard]] flow& operator[](std::uint32_t index) noexcept { return live_[index]; }
   [[nodiscard]] const flow& operator[](std::uint32_t index) const noexcept { return live_[index]; }
@@ -191,7 +207,9 @@ private:
     changes_[at.hash % changes_.size()] = true;
     has_changes_ = true;
   }
+  [[nodiscard]] std::size_t entries_of(std::uint32_t flow) const noexcept;
   void erase_entry(std::uint32_t flow, std::uint32_t index) noexcept;
+  void read_ahead(std::uint32_t from, std::span<std::optional<flow_file::stored_flow>> out) const noexcept;
   [[nodiscard]] bool restore(std::uint32_t index, const flow_file::stored_flow& stored, std::uint32_t path_slot,
                              std::uint64_t now_ns) noexcept;
 
@@ -206,6 +224,10 @@ private:
   /// Connections by name, in either direction: no packet of a known flow looks for one.
   name_index names_;
   timing_wheel timers_;
+  flow_shares shares_;
+  std::vector<std::uint32_t> by_path_slot_;
+  /// Of kept flows.
+  std::size_t kept_entries_ = 0;
   std::uint32_t victim_hand_ = 0;
   /// A bit for each key that was entered or erased; others may share it.
   std::bitset<1024> changes_;
@@ -241,9 +263,12 @@ template <class SlotOf>
 std::pair<std::uint64_t, std::uint64_t> flow_table::restore(std::uint64_t now_ns, SlotOf&& slot_of) {
   std::vector<std::uint32_t> left_out;
   std::uint64_t known = 0;
+  std::array<std::optional<flow_file::stored_flow>, 32> ahead;
   for (std::uint32_t i = 0; i < file_.flows_to_read(); ++i) {
+    if (i % ahead.size() == 0)
+      read_ahead(i, ahead);
     // Indices are given out in order while none has come back.
-    const auto stored = file_.read_flow(i);
+    const auto& stored = ahead[i % ahead.size()];
     const auto slot = stored && stored->what == flow::kind::on_path ? slot_of(stored->identity.path) : none;
     const bool is_known = stored && (slot != none || stored->what == flow::kind::by_eid);
     (void)identities_.acquire();

@@ -110,6 +110,7 @@ public:
   [[nodiscard]] std::size_t count(std::uint32_t slot) const noexcept { return holds_[slot].count; }
   [[nodiscard]] std::size_t items() const noexcept { return nodes_.used(); }
   [[nodiscard]] std::size_t free_holds() const noexcept { return limits_.holds - holds_.used(); }
+  [[nodiscard]] std::size_t free_items() const noexcept { return limits_.items - nodes_.used(); }
   [[nodiscard]] std::uint32_t oldest() const noexcept { return oldest_; }
 
 private:

@@ -5,10 +5,6 @@
 namespace glocal::dataplane {
 namespace {
 
-std::uint64_t hash(port_id port, const ip_address& address) noexcept {
-  return hash_bytes(address.octets.data(), address.octets.size(), port);
-}
-
 std::uint64_t nanoseconds(std::chrono::nanoseconds duration) noexcept {
   return static_cast<std::uint64_t>(duration.count());
 }
@@ -17,10 +13,13 @@ std::uint64_t nanoseconds(std::chrono::nanoseconds duration) noexcept {
 
 neighbour_table::neighbour_table(const switch_config& config)
     : interval_ns_{nanoseconds(config.solicit_interval)}, reachable_ns_{nanoseconds(config.reachable_time)},
-      max_attempts_{config.solicit_attempts}, max_held_{config.held_packets_per_neighbour}, table_{config.neighbours},
-      index_{config.neighbours}, holds_{{.holds = config.neighbours,
-                                         .items = config.held_for_neighbours,
-                                         .timeout_ns = 0}} {}
+      secret_{config.hash_key != 0 ? config.hash_key : private_hash_seed()}, max_attempts_{config.solicit_attempts},
+      max_held_{config.held_packets_per_neighbour}, table_{config.neighbours}, index_{config.neighbours},
+      holds_{{.holds = config.held_for_neighbours, .items = config.held_for_neighbours, .timeout_ns = 0}} {}
+
+std::uint64_t neighbour_table::hash(port_id port, const ip_address& address) const noexcept {
+  return hash_bytes(address.octets.data(), address.octets.size(), secret_ ^ port);
+}
 
 std::uint32_t neighbour_table::find(port_id port, const ip_address& address) const noexcept {
   return index_.find(hash(port, address), [&](std::uint32_t candidate) {
@@ -28,61 +27,72 @@ std::uint32_t neighbour_table::find(port_id port, const ip_address& address) con
   });
 }
 
-std::uint32_t neighbour_table::create(port_id port, const ip_address& address, std::uint64_t now_ns) noexcept {
-  auto index = table_.acquire();
-  if (index == none) {
-    forget_unused(now_ns);
-    index = table_.acquire();
-  }
+std::uint32_t neighbour_table::create(port_id port, const ip_address& address) noexcept {
+  if (table_.used() == table_.capacity())
+    if (const auto oldest = std::ranges::max_element(known_, {}, &queue::size)->oldest; oldest != none)
+      remove(oldest);
+  const auto index = table_.acquire();
   if (index == none)
     return none;
   if (!index_.insert(hash(port, address), index)) {
     table_.release(index);
     return none;
   }
-  ++changes_;
   auto& made = table_[index];
-  made.in_use = true;
   made.port = port;
   made.address = address;
+  enqueue(index);
   return index;
 }
 
 void neighbour_table::remove(std::uint32_t index) noexcept {
-  ++changes_;
+  changes_ += table_[index].resolved ? 1 : 0;
+  dequeue(index);
   if (table_[index].hold != none)
     holds_.close(table_[index].hold);
   index_.erase(hash(table_[index].port, table_[index].address), index);
   table_.release(index);
 }
 
-void neighbour_table::forget_unused(std::uint64_t now_ns) noexcept {
-  // At most once per interval: a scan of the table for every packet of an address scan would be a gift.
-  if (now_ns - forgot_ns_ < interval_ns_)
-    return;
-  forgot_ns_ = now_ns;
-  for (std::uint32_t i = 0; i < table_.high_water(); ++i)
-    if (table_[i].in_use && table_[i].resolved && now_ns - table_[i].confirmed_ns > 2 * reachable_ns_)
-      remove(i);
+void neighbour_table::enqueue(std::uint32_t index) noexcept {
+  auto& one = table_[index];
+  auto& into = queue_of(one);
+  one.older = std::exchange(into.newest, index);
+  one.newer = none;
+  (one.older == none ? into.oldest : table_[one.older].newer) = index;
+  ++into.size;
 }
 
-neighbour_table::answer neighbour_table::use(port_id port, const ip_address& address, std::uint64_t now_ns) noexcept {
+void neighbour_table::dequeue(std::uint32_t index) noexcept {
+  const auto& one = table_[index];
+  auto& from = queue_of(one);
+  (one.older == none ? from.oldest : table_[one.older].newer) = one.newer;
+  (one.newer == none ? from.newest : table_[one.newer].older) = one.older;
+  --from.size;
+}
+
+void neighbour_table::requeue(std::uint32_t index, bool resolved) noexcept {
+  dequeue(index);
+  table_[index].resolved = resolved;
+  enqueue(index);
+}
+
+neighbour_table::answer neighbour_table::use(port_id port, const ip_address& address, std::uint64_t now_ns,
+                                             bool create_it) noexcept {
   auto index = find(port, address);
   const bool is_new = index == none;
-  if (is_new && (index = create(port, address, now_ns)) == none)
+  if (is_new && (!create_it || (index = create(port, address)) == none))
     return {};
   auto& found = table_[index];
   const bool stale = found.resolved && now_ns - found.confirmed_ns >= reachable_ns_;
   if (stale && found.attempts >= max_attempts_ && now_ns - found.asked_ns >= interval_ns_) {
-    found.resolved = false; // unreachable by now: resolve it as if it were new
+    requeue(index, false); // unreachable by now: resolve it as if it were new
     found.attempts = 0;
   }
   const bool ask = found.attempts == 0 ? is_new || stale : stale && now_ns - found.asked_ns >= interval_ns_;
   if (ask) {
     ++found.attempts;
     found.asked_ns = now_ns;
-    if (!found.resolved)
-      deadline_ns_ = std::min(deadline_ns_, now_ns + interval_ns_);
   }
   return {index, ask};
 }
@@ -101,7 +111,9 @@ neighbour_table::holds::outcome neighbour_table::hold(std::uint32_t neighbour, c
   auto& target = table_[neighbour];
   if (target.hold == none && (target.hold = holds_.open(neighbour, now_ns, max_held_)) == none)
     return holds::outcome::buffer_full;
-  return holds_.append(target.hold, waiting);
+  const auto outcome = holds_.append(target.hold, waiting);
+  held_by_port_[target.port] += outcome == holds::outcome::held ? 1 : 0;
+  return outcome;
 }
 
 std::optional<packet> neighbour_table::take_held(std::uint32_t neighbour) noexcept {
@@ -109,7 +121,9 @@ std::optional<packet> neighbour_table::take_held(std::uint32_t neighbour) noexce
   if (target.hold == none)
     return std::nullopt;
   auto taken = holds_.take(target.hold);
-  if (!taken) {
+  if (taken)
+    --held_by_port_[target.port];
+  else {
     holds_.close(target.hold);
     target.hold = none;
   }
@@ -120,13 +134,13 @@ std::uint32_t neighbour_table::learn(port_id port, const ip_address& address, co
                                      std::uint64_t now_ns, bool create_it) noexcept {
   auto index = find(port, address);
   if (index == none && create_it)
-    index = create(port, address, now_ns);
+    index = create(port, address);
   if (index == none)
     return none;
-  ++changes_;
   auto& learned = table_[index];
+  changes_ += learned.resolved && learned.mac != mac ? 1 : 0;
   learned.mac = mac;
-  learned.resolved = true;
+  requeue(index, true);
   learned.attempts = 0;
   learned.confirmed_ns = now_ns;
   return index;

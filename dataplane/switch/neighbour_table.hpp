@@ -3,9 +3,10 @@
 //
 // Learned are answers to what was asked, and on-link senders that ask for an address of ours; nothing else, so that
 // nobody fills or poisons the table unasked. A confirmed neighbour is used until a renewed question stays unanswered.
+// In a full table a new one takes the place of the one confirmed longest ago, of the port that has the most.
 // The table keeps time and state; asking and sending is the switch's.
 //
-// Threading: one thread. Only the constructor allocates. Sources: RFC 826, RFC 4861 section 7.
+// Threading: one thread. Only the constructor allocates. Sources: RFC 826, RFC 4861 section 7, RFC 6583.
 
 #include "dataplane/switch/hash_index.hpp"
 #include "dataplane/switch/hold_buffer.hpp"
@@ -14,6 +15,8 @@
 
 #include "base/net.hpp"
 
+#include <utility>
+
 namespace glocal::dataplane {
 
 struct neighbour {
@@ -21,12 +24,13 @@ struct neighbour {
   port_id port = 0;
   /// False: being asked for, `mac` is not known.
   bool resolved = false;
-  bool in_use = false;
   mac_address mac;
   /// Questions since the last answer.
   std::uint32_t attempts = 0;
   std::uint64_t asked_ns = 0, confirmed_ns = 0;
   std::uint32_t hold = none;
+  /// In the queue it is in.
+  std::uint32_t older = none, newer = none;
 };
 
 class neighbour_table {
@@ -36,14 +40,21 @@ public:
   explicit neighbour_table(const switch_config& config);
 
   struct answer {
-    /// Into operator[]; `none` when the table is full.
+    /// Into operator[]; `none` when it is not entered.
     std::uint32_t neighbour = none;
     /// The caller is to ask now: the question is counted as asked.
     bool ask = false;
   };
 
-  /// The neighbour a packet is about to be sent to, entered if it is new.
-  [[nodiscard]] answer use(port_id port, const ip_address& address, std::uint64_t now_ns) noexcept;
+  /// Whether a packet may wait for a neighbour at that port. Who sweeps a subnet's empty addresses gets half of the
+  /// room, which bounds the questions, too. @param is_expected there is reason to believe in it: it is configured, or
+  /// began the flow.
+  [[nodiscard]] bool may_wait(port_id port, bool is_expected) const noexcept {
+    return holds_.free_items() > 0 && held_by_port_[port] <= (is_expected ? 4 : 1) * holds_.free_items();
+  }
+
+  /// The neighbour a packet is about to be sent to, entered if it is new and `create`.
+  [[nodiscard]] answer use(port_id port, const ip_address& address, std::uint64_t now_ns, bool create) noexcept;
 
   /// As use(), the address of who is there and needs no question; else nullptr, and no change. Valid until the next
   /// call. Cost: a few ns for one of those asked for last.
@@ -68,36 +79,34 @@ public:
   /// answer in time, before it is removed; give_up must take what is held.
   template <class Ask, class GiveUp>
   void expire(std::uint64_t now_ns, Ask&& ask, GiveUp&& give_up) noexcept {
-    if (now_ns < deadline_ns_)
-      return;
-    deadline_ns_ = UINT64_MAX;
-    for (std::uint32_t i = 0; i < table_.high_water(); ++i) {
-      auto& each = table_[i];
-      if (!each.in_use || each.resolved)
+    while (asked_.oldest != none && now_ns >= deadline()) {
+      const auto index = asked_.oldest;
+      auto& each = table_[index];
+      if (each.attempts >= max_attempts_) {
+        give_up(index);
+        remove(index);
         continue;
-      if (now_ns - each.asked_ns >= interval_ns_) {
-        if (each.attempts >= max_attempts_) {
-          give_up(i);
-          remove(i);
-          continue;
-        }
-        ++each.attempts;
-        each.asked_ns = now_ns;
-        ask(each);
       }
-      deadline_ns_ = std::min(deadline_ns_, each.asked_ns + interval_ns_);
+      ++each.attempts;
+      each.asked_ns = now_ns;
+      requeue(index, false);
+      ask(each);
     }
   }
   /// When expire() next has something to do; the end of time when nobody is asked for.
-  [[nodiscard]] std::uint64_t deadline() const noexcept { return deadline_ns_; }
+  [[nodiscard]] std::uint64_t deadline() const noexcept {
+    return asked_.oldest == none ? UINT64_MAX : table_[asked_.oldest].asked_ns + interval_ns_;
+  }
 
   /// The neighbours of a port that is gone. REQUIRES: give_up as above.
   template <class GiveUp>
   void remove_port(port_id port, GiveUp&& give_up) noexcept {
-    for (std::uint32_t i = 0; i < table_.high_water(); ++i)
-      if (table_[i].in_use && table_[i].port == port) {
-        give_up(i);
-        remove(i);
+    while (known_[port].oldest != none)
+      remove(known_[port].oldest);
+    for (auto next = asked_.oldest; next != none;)
+      if (const auto index = std::exchange(next, table_[next].newer); table_[index].port == port) {
+        give_up(index);
+        remove(index);
       }
   }
 
@@ -105,19 +114,30 @@ public:
   [[nodiscard]] std::size_t held() const noexcept { return holds_.items(); }
 
 private:
-  [[nodiscard]] std::uint32_t find(port_id port, const ip_address& address) const noexcept;
-  [[nodiscard]] std::uint32_t create(port_id port, const ip_address& address, std::uint64_t now_ns) noexcept;
-  void remove(std::uint32_t index) noexcept;
-  void forget_unused(std::uint64_t now_ns) noexcept;
+  struct queue {
+    std::uint32_t oldest = none, newest = none, size = 0;
+  };
 
-  const std::uint64_t interval_ns_, reachable_ns_;
+  [[nodiscard]] std::uint64_t hash(port_id port, const ip_address& address) const noexcept;
+  [[nodiscard]] std::uint32_t find(port_id port, const ip_address& address) const noexcept;
+  [[nodiscard]] std::uint32_t create(port_id port, const ip_address& address) noexcept;
+  void remove(std::uint32_t index) noexcept;
+  [[nodiscard]] queue& queue_of(const neighbour& one) noexcept { return one.resolved ? known_[one.port] : asked_; }
+  void enqueue(std::uint32_t index) noexcept;
+  void dequeue(std::uint32_t index) noexcept;
+  /// Makes it the newest of those that are `resolved`, or not.
+  void requeue(std::uint32_t index, bool resolved) noexcept;
+
+  const std::uint64_t interval_ns_, reachable_ns_, secret_;
   const std::uint32_t max_attempts_;
   const std::size_t max_held_;
   pool<neighbour> table_;
   hash_index index_;
   holds holds_;
-  std::uint64_t deadline_ns_ = UINT64_MAX;
-  std::uint64_t forgot_ns_ = 0;
+  /// Those being resolved, by their last question; and by port the others, by their last answer.
+  queue asked_;
+  std::array<queue, max_ports> known_;
+  std::array<std::uint32_t, max_ports> held_by_port_{};
   /// Found last, by port and address. Good until then, as long as `changes` is the table's.
   struct recent_find {
     std::uint32_t address = 0;

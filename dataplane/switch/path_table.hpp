@@ -39,6 +39,10 @@ public:
 
   /// A slot for a path that find() does not find; its state is for the caller to set. `none` when full.
   [[nodiscard]] std::uint32_t create(std::uint32_t id) noexcept {
+    // A refusal stays until its next packet, and none may come.
+    for (std::size_t looks = 0; free_.empty() && looks < slots_.size(); ++looks)
+      if (hand_ = static_cast<std::uint32_t>((hand_ + 1) % slots_.size()); slots_[hand_].what == state::refused)
+        remove(hand_);
     if (free_.empty() || !index_.insert(hash(id), free_.back()))
       return none;
     const auto index = free_.back();
@@ -67,6 +71,7 @@ private:
   std::vector<slot> slots_;
   std::vector<std::uint32_t> free_;
   hash_index index_;
+  std::uint32_t hand_ = 0;
 };
 
 } // namespace glocal::dataplane

@@ -117,9 +117,11 @@ struct set_path {
   std::uint16_t account = 0;
 };
 
-/// Flows on the path end as `evicted`.
+/// Flows on the path end as `evicted`: by and by, or at their next packet.
 struct remove_path {
   std::uint32_t id = 0;
+  /// With flows it stays, and the agent gets a path_miss without a hold.
+  bool unless_used = false;
 };
 
 /// A decided flow. The switch derives all entries this edge serves for it, in both directions, from the path (which it
@@ -257,7 +259,7 @@ inline constexpr std::size_t removal_count = 5;
   return names[static_cast<std::size_t>(why)];
 }
 
-/// An owned flow ended.
+/// An owned flow ended, or one that was ordered as owned could not begin.
 struct flow_removed {
   std::uint32_t tenant = 0;
   five_tuple forward{};
@@ -267,6 +269,9 @@ struct flow_removed {
   removal why = removal::idle;
   std::uint32_t path = 0;
 };
+[[nodiscard]] inline flow_removed never_begun(const install_flow& order) noexcept {
+  return {order.tenant, order.forward, order.cookie, 0, 0, removal::evicted, order.path};
+}
 
 /// An owned flow is there; see list_flows.
 struct flow_listed {

@@ -44,6 +44,10 @@ struct switch_config {
   /// How long a port or tenant that was quiet may ask as fast as it likes, at its rate's expense: a page load is a
   /// burst.
   std::chrono::nanoseconds packet_in_burst = std::chrono::milliseconds{100};
+  /// A source that begins no more flows a second than this, but for a burst, is *modest*. Others get what the bounds
+  /// above allow; modest ones have a reserve beyond, so that they go first on a port that they share. 0: none is.
+  std::uint32_t packet_ins_of_modest = 200;
+  std::chrono::nanoseconds modest_burst = std::chrono::milliseconds{500};
   /// Flows that hosts may begin in one burst of a port that is behind: each costs as much as tens of other packets.
   std::size_t new_flows_when_behind = 4;
   /// ICMP errors a second in the name of one port (RFC 1812 section 4.3.2.8, RFC 4443 section 2.4 f).
@@ -64,8 +68,8 @@ struct switch_config {
   std::chrono::nanoseconds closed_linger = std::chrono::seconds{2};
   /// A flow ends up to one tick late.
   std::chrono::nanoseconds timer_tick = std::chrono::milliseconds{64};
-  /// Flows looked at in one go for their end: about 20 us of work between two bursts.
-  std::size_t timers_at_once = 256;
+  /// Flows ended or programmed anew between two bursts: each takes up to a microsecond where there are millions.
+  std::size_t flows_at_once = 32;
   /// What a full table does for one flow more.
   enum class eviction : std::uint8_t {
     /// Nothing: its packets are dropped or, by EID, forwarded without an entry.
@@ -87,8 +91,8 @@ struct switch_config {
   std::size_t disputed_packets = 256;
   std::chrono::nanoseconds dispute_wait = std::chrono::milliseconds{2};
 
-  /// Next hops at once, those being resolved included: a scan of an attached subnet can't take more.
-  std::size_t neighbours = 1024;
+  /// Next hops at once, those being resolved included; 80 bytes each. More take the place of others.
+  std::size_t neighbours = std::size_t{64} * 1024;
   /// RFC 4861 section 7.2.2 asks for at least one; a function that was just started is the next hop of all its flows.
   std::size_t held_packets_per_neighbour = 256;
   std::size_t held_for_neighbours = 1024;

@@ -142,6 +142,7 @@ TEST_CASE("a path that is no longer known takes its restored flows with it") {
   auto& after = node.start();
   (void)after.events();
   after.order(remove_path{path});
+  after.advance(1ms);
   CHECK(after.channel.statistics().flows_now.value() == 0);
   CHECK(after.channel.statistics().flows_waiting.value() == 0);
   auto& third = node.start(); // and they stay away

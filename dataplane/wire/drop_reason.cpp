@@ -60,6 +60,7 @@ std::string_view to_string(drop_reason reason) noexcept {
   case packet_in_ring_full: return "packet_in_ring_full";
   case rss_ring_full: return "rss_ring_full";
   case table_full: return "table_full";
+  case table_share_full: return "table_share_full";
   case neighbour_unresolved: return "neighbour_unresolved";
   case unknown_port: return "unknown_port";
   case no_headroom: return "no_headroom";

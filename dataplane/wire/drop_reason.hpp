@@ -76,6 +76,7 @@ enum class drop_reason : std::uint8_t {
   packet_in_ring_full, ///< the service modules do not keep up
   rss_ring_full,       ///< the lcore that owns the flow does not keep up with the one that received the packet
   table_full,          ///< no room in the exact-match table
+  table_share_full,    ///< its source or port has its share of that table
   // Output
   neighbour_unresolved, ///< no answer to ARP or ND
   unknown_port,         ///< the action's port is not there, any more or yet

@@ -65,6 +65,7 @@ switch_config bench::small() {
   config.held_packets_per_flow = 4;
   config.held_packets = 16;
   config.holds = 8;
+  config.packet_ins_of_modest = 0;
   config.neighbours = 8;
   config.held_packets_per_neighbour = 3;
   config.held_for_neighbours = 6;

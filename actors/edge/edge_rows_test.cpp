@@ -1,0 +1,97 @@
+// A flow's row is in the store for as long as the flow lasts, and no longer, whatever happens around its end.
+
+#include "actors/edge/edge_world_test.hpp"
+
+#include <catch2/catch.hpp>
+
+using namespace glocal;
+using namespace glocal::actors;
+using namespace glocal::actors::testing;
+using namespace std::chrono_literals;
+
+namespace {
+
+constexpr auto first = connection, second = "tcp 10.1.0.7:51515 > 203.0.113.9:80";
+
+/// With one flow decided.
+struct world_with_flow : world {
+  world_with_flow() {
+    publish_service();
+    end.forward = raise(first).tuple;
+    end.path = published(first).value().path;
+  }
+
+  /// For longer than anybody waits for the store, and shorter than the lease.
+  template <class Meanwhile>
+  void mute(const std::string& node, Meanwhile&& meanwhile) {
+    simulation.network().set_faults([node](const auto& frame) { return runtime::frame_verdict{frame.from == node}; });
+    meanwhile();
+    pass(2200ms);
+    simulation.network().set_faults({});
+  }
+
+  dataplane::flow_removed end{.cookie = 1};
+};
+
+} // namespace
+
+TEST_CASE("the row of a flow that has ended goes") {
+  world_with_flow w;
+  SECTION("when the store answers again") {
+    w.mute("e1", [&] { w.tell(w.end); });
+  }
+  SECTION("before a new module has taken it over") {
+    ++w.web.priority;
+    w.put(store::table::catalogue, model::keys::service("web"), model::encode(w.web));
+    w.pass(1s);
+    w.tell(w.end);
+  }
+  SECTION("after its service") {
+    REQUIRE(w.execute(store::erase_op{store::table::catalogue, model::keys::service("web")}).ok());
+    w.pass(1s);
+    w.tell(w.end);
+  }
+  w.pass(3s);
+  CHECK_FALSE(w.published(first));
+}
+
+TEST_CASE("a flow that is refused leaves no row") {
+  world_with_flow w;
+  SECTION("as the store's answer was lost") {
+    w.mute("s1", [&] { w.raise(second); });
+  }
+  SECTION("as its path can't be resolved") {
+    w.put(store::table::digests, "firewall",
+          model::encode(model::class_digest{"firewall", {{"fw-9", "dc", rloc_of_dc, 0, 0}}}));
+    w.pass(1s);
+    w.raise(second);
+  }
+  w.pass(4s);
+  CHECK(w.fast_path.all<dataplane::refuse>().size() == 1);
+  CHECK_FALSE(w.published(second));
+  CHECK(w.published(first));
+}
+
+TEST_CASE("a flow that begins again has its row") {
+  world_with_flow w;
+  SECTION("right behind its end") {
+    w.fast_path.events.push_back(w.end);
+  }
+  SECTION("while the former one's waits to be erased") {
+    w.mute("e1", [&] { w.tell(w.end); });
+  }
+  w.raise(first);
+  w.pass(4s);
+  CHECK(w.fast_path.all<dataplane::install_flow>().size() == 2);
+  CHECK(w.published(first));
+}
+
+TEST_CASE("the end of a flow leaves another edge's row alone") {
+  world_with_flow w;
+  w.end.forward = parse_five_tuple(second).value();
+  w.put(store::table::flows, model::keys::flow(0, w.end.forward),
+        model::encode(model::flow_record{"web", "e2", w.end.path, w.end.forward, 0}));
+  w.tell(w.end);
+  w.pass(1s);
+  CHECK(w.published(second));
+}

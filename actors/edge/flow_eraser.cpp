@@ -1,0 +1,79 @@
+#include "actors/edge/flow_eraser.hpp"
+
+#include "actors/edge/messages.hpp"
+#include "actors/model/codec.hpp"
+#include "actors/model/keys.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace glocal::actors {
+namespace {
+
+constexpr std::chrono::milliseconds retry_pause{500};
+/// More under way than the switch has new flows, so that it keeps up with them; few enough not to stand in their way.
+constexpr std::size_t window = 2048, rows_together = 512;
+static_assert(rows_together <= store::limits::batch_operations);
+/// Beyond so many (235 MB), rows that may well not be there are left to the lease. The others are bounded by the store.
+constexpr std::size_t most_waiting = std::size_t{1} << 22;
+/// To erase it fails, and says what is there. A read might overtake the write whose answer was lost.
+constexpr store::revision nobodys_version = INT64_MAX;
+
+} // namespace
+
+flow_eraser::flow_eraser(caf::event_based_actor& self, actor_store& store, std::string edge, keeper of_flows)
+    : self_{self}, store_{store}, edge_{std::move(edge)}, keeper_{std::move(of_flows)} {}
+
+void flow_eraser::add(const connection_key& of, store::revision version) {
+  if (version != 0 || waiting_.size() < most_waiting)
+    waiting_.push_back({of, version != 0 ? version : nobodys_version});
+}
+
+void flow_eraser::flush() {
+  while (!is_pausing_ && !waiting_.empty() && under_way_ < window) {
+    const auto end = waiting_.begin() + static_cast<std::ptrdiff_t>(std::min(waiting_.size(), rows_together));
+    std::vector<row> rows{waiting_.begin(), end};
+    waiting_.erase(waiting_.begin(), end);
+    send(std::move(rows));
+  }
+}
+
+caf::message_handler flow_eraser::handler() {
+  return [this](erasures_due) {
+    is_pausing_ = false;
+    flush();
+  };
+}
+
+void flow_eraser::send(std::vector<row> rows) {
+  store::batch operations;
+  operations.reserve(rows.size());
+  for (const auto& [of, version] : rows)
+    operations.push_back(store::erase_op{store::table::flows, model::keys::flow(of.tenant, of.tuple), version});
+  under_way_ += rows.size();
+  store_.execute(std::move(operations), [this, rows = std::move(rows)](const store::batch_reply& results) {
+    under_way_ -= rows.size();
+    if (!results) {
+      waiting_.insert(waiting_.end(), rows.begin(), rows.end());
+      if (!std::exchange(is_pausing_, true))
+        self_.delayed_send(&self_, retry_pause, erasures_due{});
+      return;
+    }
+    for (std::size_t i = 0; i < rows.size(); ++i)
+      settle(rows[i], (*results)[i]);
+    flush();
+  });
+}
+
+void flow_eraser::settle(const row& asked, const store::op_result& result) {
+  if (keeper_.is_in_use(asked.of)) {
+    if (!result.found)
+      keeper_.publish_again(asked.of);
+  } else if (asked.version == nobodys_version && result.found) {
+    if (const auto record = model::decode<model::flow_record>(result.found->value);
+        record && record->initiator == edge_)
+      waiting_.push_front({asked.of, result.found->version});
+  }
+}
+
+} // namespace glocal::actors
