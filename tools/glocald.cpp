@@ -4,12 +4,15 @@
 #include "base/memory.hpp"
 #include "node/config.hpp"
 #include "node/daemon/daemon.hpp"
+#include "node/process.hpp"
 #include "node/process_heap.hpp"
 #include "tools/keeper.hpp"
 
 #include <CLI/CLI.hpp>
 
+#include <algorithm>
 #include <cstdio>
+#include <cstring>
 #include <map>
 
 #include <pthread.h>
@@ -21,11 +24,14 @@ namespace {
 /// DESIGN section 7.
 enum exit_code { done = 0, failed = 1, usage = 2, invalid_config = 3, host_unfit = 4 };
 
+/// As nginx has it.
+constexpr int upgrade_signal = SIGUSR2;
+
 /// The signals this process ends by, blocked in every thread so that main() alone takes them, one after the other.
 sigset_t block_ending_signals() {
   sigset_t ending;
   sigemptyset(&ending);
-  for (const int number : {SIGTERM, SIGINT, SIGHUP, SIGUSR1})
+  for (const int number : {SIGTERM, SIGINT, SIGHUP, SIGUSR1, upgrade_signal})
     sigaddset(&ending, number);
   pthread_sigmask(SIG_BLOCK, &ending, nullptr);
   // A peer that went away is an error code of a write, not the end of the process.
@@ -37,6 +43,9 @@ struct arguments {
   std::string config, node, run_dir = "/run/glocal", data_dir, certificates, log_level = "info";
   glocal::log_format log_format = glocal::log_format::text;
   std::size_t restarts = 0;
+  bool only_checks = false;
+  /// The file that this program was started from, and its arguments.
+  std::vector<std::string> command;
 };
 
 /// Of a store node, as the cluster file says; false when there is not so much left. Else the kernel would end somebody.
@@ -53,6 +62,28 @@ bool reserve_memory(const glocal::node::cluster_config& config, const std::strin
   return true;
 }
 
+/// Whether the program that is in this one's place by now starts, and takes the cluster file as it is by now.
+bool may_upgrade(const arguments& given) {
+  const auto tried = glocal::node::run_checked(
+      {.argv = {given.command.front(), "--check", "--config", given.config, "--node", given.node}});
+  if (!tried)
+    spdlog::error("no upgrade, the node goes on as it is: {}", tried.error().message);
+  return tried.has_value();
+}
+
+/// In this process, which its keeper or systemd knows. Returns only when that fails.
+void become_successor(const arguments& given) {
+  auto words = given.command;
+  if (given.restarts > 0)
+    words.emplace_back("--restarts=0"); // it has a keeper
+  std::vector<char*> pointers(words.size() + 1);
+  std::ranges::transform(words, pointers.begin(), [](auto& word) { return word.data(); });
+  spdlog::default_logger()->flush();
+  ::close_range(STDERR_FILENO + 1, ~0u, CLOSE_RANGE_CLOEXEC); // DPDK leaves some open
+  ::execv(pointers.front(), pointers.data());
+  spdlog::critical("{} can't be started: {}", words.front(), std::strerror(errno));
+}
+
 int run_node(const arguments& given) {
   const auto config = glocal::node::load_cluster_file(given.config);
   if (!config) {
@@ -64,6 +95,8 @@ int run_node(const arguments& given) {
     std::fprintf(stderr, "glocald: %s has no node '%s'\n", given.config.c_str(), given.node.c_str());
     return usage;
   }
+  if (given.only_checks)
+    return done;
 
   glocal::start_logging(given.node, given.log_level, given.log_format);
   if (!reserve_memory(*config, given.node))
@@ -80,9 +113,19 @@ int run_node(const arguments& given) {
     return host_unfit;
   }
   int received = 0;
-  sigwait(&ending, &received);
+  do
+    sigwait(&ending, &received);
+  while (received == upgrade_signal && !may_upgrade(given));
   if (received == SIGUSR1) {
     spdlog::critical("giving up: {}", failure);
+    (*daemon)->leave_instances();
+    return failed;
+  }
+  if (received == upgrade_signal) {
+    spdlog::info("upgrading to {}", given.command.front());
+    (*daemon)->leave_instances();
+    daemon->reset();
+    become_successor(given);
     return failed;
   }
   spdlog::info("ending: {}", strsignal(received));
@@ -94,7 +137,8 @@ int run_node(const arguments& given) {
 
 int main(int argc, char** argv) {
   glocal::use_large_heaps(argv);
-  CLI::App app{"glocald: runs one node of a glocal cluster until SIGTERM.\n\n"
+  CLI::App app{"glocald: runs one node of a glocal cluster until SIGTERM. On SIGUSR2 it starts again from its\n"
+               "program and cluster file as they are by then; an edge's flows and VNF instances go on.\n\n"
                "Example:\n  glocald --config figure3.yaml --node dc1 --data-dir /srv/glocal"};
   arguments given;
   app.add_option("--config", given.config, "cluster file")->required();
@@ -115,7 +159,9 @@ int main(int argc, char** argv) {
       ->option_text("text|json");
   app.add_option("--restarts", given.restarts,
                  "start the node again when it fails, so often within a minute (systemd does it better: 0)")
+      ->take_last()
       ->capture_default_str();
+  app.add_flag("--check", given.only_checks, "read the cluster file, and end");
   app.set_version_flag("--version", GLOCAL_VERSION);
   try {
     app.parse(argc, argv);
@@ -124,6 +170,10 @@ int main(int argc, char** argv) {
   }
   if (given.data_dir.empty())
     given.data_dir = app.count("--run-dir") > 0 ? given.run_dir : "/var/lib/glocal";
+  given.command.assign(argv, argv + argc);
+  std::error_code unknown;
+  given.command.front() = std::filesystem::read_symlink("/proc/self/exe", unknown);
+  signal(upgrade_signal, SIG_IGN); // by a keeper, and by a node until it waits for it
   if (given.restarts == 0)
     return run_node(given);
   glocal::keeper_options keeping;

@@ -114,7 +114,7 @@ private:
   [[nodiscard]] path_wait* wait_for_path(model::path_id id);
   void install(const dataplane::install_flow& order);
   [[nodiscard]] bool make_room(const arm_ports& arms);
-  void unprogram(model::path_id id, const dataplane::counters& counted);
+  void unprogram(model::path_id id, const dataplane::counters& counted, bool unless_used = false);
   [[nodiscard]] bool is_idle(model::path_id id, const dataplane::counters& counted) const;
   void forget_idle_paths();
   void try_uncounted_paths(std::vector<model::path_id> unused);

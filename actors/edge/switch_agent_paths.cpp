@@ -166,7 +166,7 @@ void switch_agent::forget_idle_paths() {
   std::ranges::sort(idle); // so that nobody's hash says which ones stay
   idle.resize(std::min(idle.size(), programmed_.size() - std::min(programmed_.size(), settings_.paths_kept)));
   for (const auto id : idle)
-    unprogram(id, counted);
+    unprogram(id, counted, true);
   tally_.paths_forgotten += idle.size();
   if (programmed_.size() > settings_.most_paths / 2)
     try_uncounted_paths(std::move(uncounted));
@@ -223,8 +223,8 @@ void switch_agent::look_for_idle_paths() {
 }
 
 /// @param counted as of now: to add it up for each path would take many lcores' agent a while.
-void switch_agent::unprogram(model::path_id id, const counters& counted) {
-  submit(remove_path{id});
+void switch_agent::unprogram(model::path_id id, const counters& counted, bool unless_used) {
+  submit(remove_path{id, unless_used});
   for (auto& [name, arms] : local_)
     arms.tags.erase(id);
   if (is_idle(id, counted))

@@ -10,13 +10,25 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <vector>
 
 namespace glocal::actors {
 
 /// The arms of a running instance, for the switch to open; their ids are the VNF host's to give.
 struct started_vnf {
   dataplane::port_config in, out;
+  /// Among the instances here, from 0 on, and the same after a restart of the edge: it says the ids, by which the paths
+  /// of the flow file know the arms. Without, any free ones do.
+  std::optional<std::uint32_t> number{};
+};
+
+/// An instance that has outlived the edge's former process.
+struct surviving_vnf {
+  model::vnf_instance instance;
+  model::vnf_class vnf_class;
+  started_vnf arms;
 };
 
 /// What the processes of an instance use, as the kernel has it; zeros for a function that is none.
@@ -34,6 +46,8 @@ public:
   /// nothing is left. @error text for the operator.
   [[nodiscard]] virtual expected<started_vnf, std::string> start(const model::vnf_instance& instance,
                                                                  const model::vnf_class& vnf_class) = 0;
+  /// Each once; they are as if started. Does not block.
+  [[nodiscard]] virtual std::vector<surviving_vnf> take_survivors() { return {}; }
   /// An instance that is not there is fine.
   [[nodiscard]] virtual expected<void, std::string> stop(const std::string& instance) = 0;
   /// Runs a shell command inside a started instance; `input` is its standard input, what it writes the answer.

@@ -95,6 +95,11 @@ caf::behavior vnf_host::make_behavior() {
   std::erase_if(hosted_, [](const auto& each) { return !each.second.running; });
   driver_actor_ = settings_.detached_driver ? spawn<driver_runner, caf::detached + caf::linked>(settings_.node, driver_)
                                             : spawn<driver_runner, caf::linked>(settings_.node, driver_);
+  for (auto& [instance, vnf_class, arms] : driver_->take_survivors()) {
+    spdlog::info("instance {} goes on from before the start", instance.name);
+    enter(instance, vnf_class);
+    open_arms(instance.name, std::move(arms), {});
+  }
   return {
       [this](runtime::wire_request_atom, const std::string&, const runtime::wire_message& message) {
         return on_request(message);
@@ -152,32 +157,36 @@ void vnf_host::instantiate(const model::instantiate_request& wanted, reply_promi
     promise.deliver(reply_message({known->second.instance, {}}));
     return;
   }
-  auto& entry = hosted_[name];
-  entry.instance = wanted.instance;
-  entry.instance.rloc = settings_.rloc;
-  entry.health = wanted.vnf_class.health;
-  entry.rewrites = wanted.vnf_class.rewrites;
-  if (!settings_.checks_functions)
-    entry.health.protocol = 0;
+  enter(wanted.instance, wanted.vnf_class);
   request(driver_actor_, instantiate_timeout, driver_start{wanted})
       .then(
           [this, wanted, promise](driver_answer& answer) mutable {
             if (!answer.failure.empty())
               return fail(wanted.instance.name, answer.failure, promise);
-            open_arms(wanted, std::move(answer.started), promise);
+            open_arms(wanted.instance.name, std::move(answer.started), promise);
           },
           [this, wanted, promise](const caf::error& error) mutable {
             fail(wanted.instance.name, "driver: " + runtime::describe(error), promise);
           });
 }
 
-void vnf_host::open_arms(const model::instantiate_request& wanted, started_vnf started, reply_promise promise) {
-  const auto& name = wanted.instance.name;
+void vnf_host::enter(const model::vnf_instance& instance, const model::vnf_class& vnf_class) {
+  auto& entry = hosted_[instance.name];
+  entry.instance = instance;
+  entry.instance.rloc = settings_.rloc;
+  entry.health = vnf_class.health;
+  entry.rewrites = vnf_class.rewrites;
+  if (!settings_.checks_functions)
+    entry.health.protocol = 0;
+}
+
+void vnf_host::open_arms(const std::string& name, started_vnf started, reply_promise promise) {
+  const auto offset = std::size_t{2} * started.number.value_or(0);
   auto& entry = hosted_[name];
   entry.in = std::move(started.in);
-  entry.in.id = free_port();
+  entry.in.id = free_port(offset);
   entry.out = std::move(started.out);
-  entry.out.id = free_port();
+  entry.out.id = free_port(offset);
   const auto agent = directory_->find(edge_names::switch_agent(settings_.node));
   if (!agent || entry.in.id == dataplane::no_port || entry.out.id == dataplane::no_port)
     return fail(name, agent ? "no port number is free" : "the switch agent is not running", promise);
@@ -188,7 +197,8 @@ void vnf_host::open_arms(const model::instantiate_request& wanted, started_vnf s
             running.running = true;
             spdlog::info("instance {} runs on ports {} and {}", name, running.in.id, running.out.id);
             watch_instance(running);
-            promise.deliver(reply_message({running.instance, {}}));
+            if (promise.pending())
+              promise.deliver(reply_message({running.instance, {}}));
           },
           [this, name, promise](const caf::error& error) mutable { fail(name, runtime::describe(error), promise); });
 }
@@ -318,14 +328,15 @@ void vnf_host::fail(const std::string& name, const std::string& why, reply_promi
   hosted_.erase(name);
   request(driver_actor_, instantiate_timeout, driver_stop{name})
       .then([](const driver_answer&) {}, [](const caf::error&) {});
-  promise.deliver(reply_message({std::nullopt, why}));
+  if (promise.pending())
+    promise.deliver(reply_message({std::nullopt, why}));
 }
 
-dataplane::port_id vnf_host::free_port() const {
-  for (auto id = settings_.first_port; id < dataplane::max_ports; ++id)
+dataplane::port_id vnf_host::free_port(std::size_t offset) const {
+  for (auto id = settings_.first_port + offset; id < dataplane::max_ports; ++id)
     if (std::none_of(hosted_.begin(), hosted_.end(),
                      [&](const auto& entry) { return entry.second.in.id == id || entry.second.out.id == id; }))
-      return id;
+      return static_cast<dataplane::port_id>(id);
   return dataplane::no_port;
 }
 

@@ -86,7 +86,9 @@ private:
 
   caf::result<runtime::wire_message> on_request(const runtime::wire_message& message);
   void instantiate(const model::instantiate_request& wanted, reply_promise promise);
-  void open_arms(const model::instantiate_request& wanted, started_vnf started, reply_promise promise);
+  void enter(const model::vnf_instance& instance, const model::vnf_class& vnf_class);
+  /// @param promise not pending where nobody has asked.
+  void open_arms(const std::string& name, started_vnf started, reply_promise promise);
   /// Tells a new switch agent of the arms the switch already has.
   void open_again();
   void watch_instance(const hosted_instance& entry);
@@ -98,7 +100,8 @@ private:
   void stop_watching(const std::string& name);
   void run_inside(const model::state_request& order, reply_promise promise);
   void fail(const std::string& name, const std::string& why, reply_promise promise);
-  [[nodiscard]] dataplane::port_id free_port() const;
+  /// The first from `offset` on, of those that arms may have.
+  [[nodiscard]] dataplane::port_id free_port(std::size_t offset) const;
 
   const vnf_host_settings settings_;
   const std::shared_ptr<vnf_driver> driver_;

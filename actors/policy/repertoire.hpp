@@ -21,8 +21,8 @@ public:
   /// The candidates of some class may be others.
   void mark_stale() noexcept { is_stale_ = true; }
   /// Of `choices` random chains the one whose instances are least full in sum, as positions in the layers.
-  /// REQUIRES: no layer is empty. Cost: O(choices × layers); once for a layer with other candidates, half a
-  /// millisecond.
+  /// REQUIRES: no layer is empty. Cost: O(choices × layers); once for a layer with other candidates, O(size ×
+  /// candidates).
   [[nodiscard]] std::array<std::uint8_t, max_layers> least_loaded(std::span<const layer> layers, std::size_t choices,
                                                                   random_source& random);
 

@@ -41,6 +41,11 @@ def access():
     return status_by_node()["access"].get("edge", {})
 
 
+def module():
+    shown = glocal("actors", "show", "edge/access/service/echo", "-o", "json", check=False)
+    return json.loads(shown.stdout)["actors"][0] if shown.returncode == 0 else {}
+
+
 def spare_rows():
     """How many more rows the store has than the edge has flows; None while one of them does not say."""
     nodes = status_by_node()
@@ -86,8 +91,7 @@ class Cluster:
 
     def _await_taken_over(self):
         def is_done():
-            shown = glocal("actors", "show", "edge/access/service/echo", "-o", "json", check=False)
-            state = json.loads(shown.stdout)["actors"][0]["state"] if shown.returncode == 0 else {}
+            state = module().get("state", {})
             return int(state.get("flows_remembered", 0)) >= self.options.flows and state["unpublished"] == "0"
 
         eventually(is_done, "the flows are taken over", self.options.patience)
@@ -146,7 +150,9 @@ class Cluster:
 
     def the_service_changes(self):
         self.config.write_text(edited(self.config.read_text(), [("priority: 100", "priority: 101")]))
+        former = module()["id"]
         glocal("service", "apply", self.config)
+        eventually(lambda: module().get("id", former) != former, "there is a new module")
         return self._await_taken_over()
 
     def the_edge_is_killed(self):

@@ -89,11 +89,7 @@ public:
     cluster_.start(2);
   }
 
-  /// With three nodes there is nowhere to go.
-  void drain() {
-    if (cluster_.size() > 3)
-      steer("drain", R"({"node": "s4"})");
-  }
+  void drain() { steer("drain", R"({"node": "s4"})"); }
 
   void rebalance() { steer("rebalance", "{}"); }
 
@@ -172,7 +168,8 @@ void keep_up(test::store_processes& cluster, std::size_t rows, const load_plan& 
   load_keys(cluster, load);
   large_store subject{cluster, rows, load.value_bytes};
   for (const auto& each : all_chores) {
-    if (std::ranges::count(chores, each.first) == 0)
+    const bool has_nowhere_to_go = each.second == &large_store::drain && cluster.size() <= 3;
+    if (std::ranges::count(chores, each.first) == 0 || has_nowhere_to_go)
       continue;
     chore_result out{each.first, 0, {}};
     const auto epochs = cluster.epochs();

@@ -1,6 +1,8 @@
 #include "dataplane/dpdk/port.hpp"
 
 #include "base/hash.hpp"
+#include "base/log.hpp"
+#include "dataplane/dpdk/without_fanout.hpp"
 
 #include <rte_dev.h>
 #include <rte_errno.h>
@@ -13,8 +15,11 @@
 #include <sstream>
 #include <utility>
 
+#include <linux/ethtool.h>
 #include <linux/if_packet.h>
+#include <linux/sockios.h>
 #include <net/if.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 namespace glocal::dataplane {
@@ -51,6 +56,27 @@ int packet_socket_of(unsigned interface) {
   return -1;
 }
 
+/// A card's driver joins the segments of a connection unless told not to (GRO, LRO), into frames that fit no ring.
+void stop_joining(int socket, const std::string& interface) {
+  const auto ask = [&](ethtool_value& about) {
+    ifreq request{};
+    interface.copy(request.ifr_name, IFNAMSIZ - 1);
+    request.ifr_data = reinterpret_cast<char*>(&about);
+    return ioctl(socket, SIOCETHTOOL, &request) == 0;
+  };
+  const auto clear = [&](std::uint32_t get, std::uint32_t set, std::uint32_t bit) {
+    ethtool_value about{get, 0};
+    if (!ask(about) || (about.data & bit) == 0)
+      return;
+    about = {set, about.data & ~bit};
+    if (!ask(about))
+      spdlog::warn("{0} joins the frames it receives, and those are lost; try: ethtool -K {0} gro off lro off",
+                   interface);
+  };
+  clear(ETHTOOL_GGRO, ETHTOOL_SGRO, 1);
+  clear(ETHTOOL_GFLAGS, ETHTOOL_SFLAGS, ETH_FLAG_LRO);
+}
+
 /// Not from /sys, which may be that of another network namespace.
 std::optional<std::uint64_t> frames_received_by(const std::string& interface) {
   std::ifstream table{"/proc/thread-self/net/dev"};
@@ -77,9 +103,11 @@ expected<std::unique_ptr<port>, port_open_error> port::open(port_id id, const st
   const auto rest = colon == std::string::npos ? std::string{} : device.substr(colon + 1);
   const auto number = std::to_string(id);
   std::string name, arguments;
+  std::optional<without_fanout> one_socket;
   if (driver == "af_packet") {
     if (if_nametoindex(rest.c_str()) == 0)
       return failure(port_open_error::code::no_such_interface, "there is no interface \"" + rest + "\" here");
+    one_socket.emplace();
     name = "net_af_packet" + number;
     arguments = "iface=" + rest + ",framecnt=" + std::to_string(ring_frames);
   } else if (driver == "tap") {
@@ -120,6 +148,7 @@ void port::take_over(const std::string& interface) {
   (void)setsockopt(wake_descriptor_, SOL_PACKET, PACKET_ADD_MEMBERSHIP, &groups, sizeof groups);
   const int on = 1; // what the kernel sends there has not been received
   (void)setsockopt(wake_descriptor_, SOL_PACKET, PACKET_IGNORE_OUTGOING, &on, sizeof on);
+  stop_joining(wake_descriptor_, interface);
   discard_waiting();
   (void)take_missed();
   const auto address = mac().octets;

@@ -381,7 +381,7 @@ private:
   };
   std::vector<port_budget> budgets_{max_ports};
   /// By flow_origin::source.
-  std::vector<token_bucket> sources_{flow_shares::sources};
+  std::vector<token_bucket> sources_{2 * flow_shares::row};
   /// By slot: by which ports the answer and the question come back. `no_port` for both: none was sent.
   struct check_way {
     port_id asked_by = no_port, answered_by = no_port;

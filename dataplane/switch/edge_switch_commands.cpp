@@ -111,13 +111,10 @@ void edge_switch::execute(set_path& order) noexcept {
   if (index == none)
     return counters_.commands_refused.add();
   auto& slot = paths_[index];
-  const bool is_counted_elsewhere = slot.account != order.account;
-  slot.account = order.account;
-  if (slot.what == path_table::state::known && slot.program == order.path) { // an unchanged refresh moves nothing
-    if (is_counted_elsewhere)
-      file_.write_path(index, slot.program, slot.account);
+  // An unchanged refresh moves nothing. Flows follow another account, too: it is by that that a path seems idle.
+  if (slot.what == path_table::state::known && slot.program == order.path && slot.account == order.account)
     return;
-  }
+  slot.account = order.account;
   const auto hold = slot.what == path_table::state::pending ? slot.hold : none;
   if (slot.what == path_table::state::known && flows_.flows_on(index) > 0)
     begin_sweep();

@@ -297,9 +297,11 @@ void edge_switch::note_held() noexcept {
 
 /// Counts a new flow of that source.
 bool edge_switch::is_modest(flow_origin from) noexcept {
-  return config_.packet_ins_of_modest != 0 &&
-         sources_[from.source].take(token_rate::of(config_.packet_ins_of_modest, nanoseconds(config_.modest_burst)),
-                                    now_ns_);
+  const auto rate = token_rate::of(config_.packet_ins_of_modest, nanoseconds(config_.modest_burst));
+  // Both take it, and one is enough: the other may be a scanner's as well.
+  const bool first = sources_[from.source[0]].take(rate, now_ns_),
+             second = sources_[from.source[1]].take(rate, now_ns_);
+  return config_.packet_ins_of_modest != 0 && (first || second);
 }
 
 /// Policing: before anything is taken for the flow, so that what is refused costs nobody anything. What modest sources

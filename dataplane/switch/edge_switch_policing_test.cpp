@@ -142,6 +142,19 @@ TEST_CASE("a scan leaves room in the table, on its own port and on others, and g
   }
 }
 
+TEST_CASE("none of a subnet's other sources shares a scanner's lot") {
+  flow_shares shares{1000, 42};
+  const auto origin = [&](std::uint32_t number) {
+    return shares.origin_of(host, 0, ip_address::v4(0x0a01'0000 + number));
+  };
+  for (std::uint32_t flow = 0; shares.has_room(origin(0), 1000); ++flow)
+    shares.add(flow, origin(0));
+  std::size_t refused = 0;
+  for (std::uint32_t number = 1; number < 65'536; ++number)
+    refused += shares.has_room(origin(number), 1000) ? 0 : 1;
+  CHECK(refused == 0);
+}
+
 TEST_CASE("a modest source goes first on the port that it shares with a scan") {
   auto config = bench::small();
   config.packet_ins_of_modest = 4; // and three at once

@@ -124,3 +124,10 @@ TEST_CASE("paths that were refused do not fill the table") {
   }
   CHECK(it.new_drops() == "unknown_path 50");
 }
+
+TEST_CASE("a path that gets another account does not seem idle there") {
+  busy_edge it;
+  it.order(set_path{here(), 7});
+  it.advance(1ms);
+  CHECK(it.channel.statistics().paths[7].flows_here.value() == busy_edge::count);
+}

@@ -52,9 +52,10 @@ static_assert(sizeof(flow) == 64);
 /// What a flow's entries depend on, of its routes: at which port each end is, or behind what. Never `none`.
 [[nodiscard]] inline std::uint32_t ends_of(const std::array<const eid_route*, 2>& routes) noexcept {
   const auto end_of = [](const eid_route* route) -> std::uint32_t {
-    if (route == nullptr)
-      return max_ports;
-    return route->is_local() ? route->port : max_ports + 1u + static_cast<std::uint32_t>(route->behind);
+    if (route != nullptr && route->is_local())
+      return route->port;
+    // An edge that has just started has no routes to the others yet.
+    return max_ports + static_cast<std::uint32_t>(route != nullptr ? route->behind : far_end::edge);
   };
   return end_of(routes[0]) << 16 | end_of(routes[1]);
 }
@@ -63,7 +64,8 @@ static_assert(sizeof(flow) == 64);
 struct flow_origin {
   /// `max_ports`: no port's.
   port_id port = max_ports;
-  std::uint16_t source = 0;
+  /// The two counters of its source.
+  std::array<std::uint16_t, 2> source{};
 };
 
 /// TCP tells where a connection begins; of other protocols every packet may be a beginning.
@@ -76,13 +78,14 @@ struct flow_identity {
   /// As the initiator sends it; for pending and refused flows, as the packet had it.
   five_tuple forward;
   std::uint32_t tenant = 0;
-  /// While it is kept.
-  flow_origin origin;
+  /// Id of the path it is on.
+  std::uint32_t path = 0;
   std::uint64_t cookie = 0;
   /// Ends after so long without a packet; and, when it is not 0, so long after `created_ns` whatever came.
   std::uint64_t idle_ns = 0, hard_ns = 0, created_ns = 0;
-  /// Id of the path it is on, and the account it is counted on as being here.
-  std::uint32_t path = 0;
+  /// While it is kept.
+  flow_origin origin;
+  /// Where it is counted as being here.
   std::uint16_t account_here = flow::no_account;
   bool owner = false;
   /// Whether it is found by its connection.

@@ -3,9 +3,10 @@
 // are *kept*. A port may have kept flows in proportion to the room that is left, and a source in proportion to what its
 // port may still take: however many scan, there is room for who does not, and who is alone gets 86 % of the table.
 //
-// A source is an IPv4 address or an IPv6 /64. Sources are counted by a keyed hash, so a few share a scanner's lot.
+// A source is an IPv4 address or an IPv6 /64. It adds to two counters that a keyed hash picks, and the lower one
+// counts: so one source in 16 million shares a scanner's lot.
 // Threading: one thread. Only the constructor allocates. Sources: Choudhury and Hahne, "Dynamic Queue Length
-// Thresholds", 1998; McKenney, "Stochastic Fairness Queueing", 1990.
+// Thresholds", 1998; Cormode and Muthukrishnan, "The Count-Min Sketch", 2005.
 
 #include "base/bytes.hpp"
 #include "base/hash.hpp"
@@ -19,8 +20,8 @@ namespace glocal::dataplane {
 
 class flow_shares {
 public:
-  /// Their counts and rates take 96 KB, and stay in a cache.
-  static constexpr std::size_t sources = 8192;
+  /// Counters in each of two rows; they stay in a cache.
+  static constexpr std::size_t row = 4096;
 
   flow_shares(std::size_t flows, std::uint64_t hash_key)
       : secret_{hash_text("sources", hash_key != 0 ? hash_key : private_hash_seed())}, is_kept_(flows / 64 + 1) {}
@@ -29,7 +30,8 @@ public:
   [[nodiscard]] flow_origin origin_of(port_id port, std::uint32_t tenant, const ip_address& source) const noexcept {
     const auto head = load_native<std::uint64_t>(reinterpret_cast<const std::byte*>(source.octets.data()));
     const auto hash = folded_product(folded_product(head ^ secret_, std::rotl(secret_, 32) ^ tenant), secret_);
-    return {std::min(port, max_ports), static_cast<std::uint16_t>(hash % sources)};
+    return {std::min(port, max_ports),
+            {static_cast<std::uint16_t>(hash % row), static_cast<std::uint16_t>(row + (hash >> 32) % row)}};
   }
 
   /// Whether one more flow from there may be kept, in a table for `capacity`.
@@ -39,21 +41,23 @@ public:
       return false;
     // Each flow that the port takes lowers its bound, too.
     const auto left_to_port = (most - by_port_[from.port]) / (port_factor + 1);
-    return by_source_[from.source] <= source_factor * left_to_port;
+    return std::min(by_source_[from.source[0]], by_source_[from.source[1]]) <= source_factor * left_to_port;
   }
 
   /// REQUIRES: it is not kept.
   void add(std::uint32_t flow, flow_origin from) noexcept {
     is_kept_[flow / 64] |= std::uint64_t{1} << flow % 64;
     ++by_port_[from.port];
-    ++by_source_[from.source];
+    for (const auto at : from.source)
+      ++by_source_[at];
     ++kept_;
   }
   /// REQUIRES: it was added with that origin.
   void remove(std::uint32_t flow, flow_origin from) noexcept {
     is_kept_[flow / 64] &= ~(std::uint64_t{1} << flow % 64);
     --by_port_[from.port];
-    --by_source_[from.source];
+    for (const auto at : from.source)
+      --by_source_[at];
     --kept_;
   }
 
@@ -70,7 +74,7 @@ private:
   const std::uint64_t secret_;
   std::vector<std::uint64_t> is_kept_;
   std::array<std::uint32_t, max_ports + 1> by_port_{};
-  std::vector<std::uint32_t> by_source_ = std::vector<std::uint32_t>(sources);
+  std::vector<std::uint32_t> by_source_ = std::vector<std::uint32_t>(2 * row);
   std::size_t kept_ = 0;
 };
 

@@ -7,7 +7,7 @@ namespace {
 
 /// Flows compared before one is given up: the best of sixteen is among the oldest fifth with 97 % probability.
 constexpr std::uint32_t victims_compared = 16;
-/// Each passes up to 64 kept flows: a million, in some 30 us.
+/// Each passes up to 64 kept flows: a million in all.
 constexpr std::uint32_t most_victim_steps = 16'384;
 
 } // namespace

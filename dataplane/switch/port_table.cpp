@@ -88,6 +88,8 @@ ip_address own_address_for(const port_config& port, const ip_address& target) no
 ip_address next_hop(const port_config& port, const ip_address& destination) noexcept {
   if (const auto& peer = destination.is_v4() ? port.peer_v4 : port.peer_v6)
     return *peer;
+  if (const auto& peer = destination.is_v4() ? port.peer_v6 : port.peer_v4) // the same interface of the function
+    return *peer;
   const auto& router = destination.is_v4() ? port.via_v4 : port.via_v6;
   return router && !is_on_link(port, destination) ? *router : destination;
 }

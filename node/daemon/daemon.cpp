@@ -139,6 +139,7 @@ struct daemon::parts {
 
   std::unique_ptr<dataplane::eal> environment;
   std::shared_ptr<vnf_drivers> drivers;
+  bool stops_instances = true;
   std::unique_ptr<runtime::system_config> system_options;
   std::unique_ptr<caf::actor_system> system;
   std::shared_ptr<runtime::directory> directory = std::make_shared<runtime::directory>();
@@ -208,7 +209,7 @@ daemon::parts::~parts() {
   lisp_port.reset();
   directory->clear();
   lcores.reset();
-  if (drivers)
+  if (drivers && stops_instances)
     if (const auto stopped = drivers->stop_all(); !stopped)
       spdlog::error("VNF instances were left behind: {}", stopped.error());
 }
@@ -230,10 +231,9 @@ expected<void, std::string> daemon::parts::start() {
     return unexpected{placed.error()};
   ring = std::move(*placed);
   if (is_edge()) {
-    drivers = std::make_shared<vnf_drivers>(config.largest_attachment_mtu(), options.run_dir / (self.name + ".vnfs"));
-    // What an earlier process of this node left running would hold the interfaces.
-    if (auto cleared = drivers->stop_all(); !cleared)
-      return cleared;
+    drivers = std::make_shared<vnf_drivers>(config, options.run_dir / (self.name + ".vnfs"));
+    if (auto taken = drivers->take_over(); !taken)
+      return taken;
   }
 
   system_options = std::make_unique<runtime::system_config>(runtime::system_options{.node = self.name});
@@ -555,6 +555,10 @@ std::vector<runtime::child_spec> daemon::parts::node_children() {
 daemon::daemon(std::unique_ptr<parts> made) : parts_{std::move(made)} {}
 
 daemon::~daemon() = default;
+
+void daemon::leave_instances() noexcept {
+  parts_->stops_instances = false;
+}
 
 expected<std::unique_ptr<daemon>, std::string> daemon::start(const cluster_config& config, const std::string& name,
                                                              const daemon_options& options,

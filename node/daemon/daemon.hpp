@@ -46,6 +46,9 @@ public:
   daemon(const daemon&) = delete;
   daemon& operator=(const daemon&) = delete;
 
+  /// Its VNF instances are to go on when it ends: another process follows.
+  void leave_instances() noexcept;
+
 private:
   struct parts;
   explicit daemon(std::unique_ptr<parts> made);

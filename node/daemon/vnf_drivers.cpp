@@ -1,10 +1,12 @@
 #include "node/daemon/vnf_drivers.hpp"
 
+#include "actors/model/codec.hpp"
+#include "base/log.hpp"
 #include "dataplane/switch/path_program.hpp"
-#include "node/config.hpp"
 
 #include <algorithm>
 #include <chrono>
+#include <fstream>
 #include <utility>
 
 namespace glocal::node {
@@ -24,7 +26,7 @@ dataplane::port_config arm_port(const std::string& instance, const std::string& 
   port.name = instance + (out ? ".out" : ".in");
   port.kind = out ? dataplane::port_kind::vnf_out : dataplane::port_kind::vnf_in;
   port.device = device_of(interface);
-  port.addresses = {address};
+  port.addresses = {address, {parse_ip(edge_link_local).value(), 64}};
   (peer.is_v4() ? port.peer_v4 : port.peer_v6) = peer;
   port.mtu = mtu;
   return port;
@@ -42,17 +44,61 @@ dataplane::port_config arm_port(const std::string& instance, const model::static
   return arm_port(instance, arm.interface, arm.address, arm.peer, out, mtu);
 }
 
-/// Of a function that serves one tenant, whose packets come out of it.
-actors::started_vnf of_tenant(const model::vnf_class& vnf_class, actors::started_vnf arms) {
-  if (vnf_class.tenants.size() == 1)
-    arms.in.tenant = arms.out.tenant = vnf_class.tenants.front();
-  return arms;
+/// RFC 8200 section 5.
+constexpr std::uint16_t least_ipv6_mtu = 1280;
+
+bool has_ipv6_hosts(const cluster_config& config) {
+  const auto has_some = [](const auto& place) {
+    return std::ranges::any_of(place.prefixes, [](const auto& prefix) { return !prefix.address.is_v4(); });
+  };
+  return std::ranges::any_of(config.lisp.sites, has_some) || std::ranges::any_of(config.nodes, [&](const auto& node) {
+           return std::ranges::any_of(node.attachments, has_some);
+         });
 }
 
 } // namespace
 
-vnf_drivers::vnf_drivers(std::uint16_t mtu, const std::filesystem::path& records)
-    : mtu_{mtu}, netns_{records}, memif_{records / "memif"} {}
+vnf_drivers::vnf_drivers(const cluster_config& config, const std::filesystem::path& records)
+    : mtu_{config.largest_attachment_mtu()}, has_ipv6_{mtu_ >= least_ipv6_mtu && has_ipv6_hosts(config)},
+      hosted_{records / "hosted"}, netns_{records}, memif_{records / "memif"} {}
+
+std::string vnf_drivers::arm_settings() const {
+  return "mtu " + std::to_string(mtu_) + (has_ipv6_ ? " ipv6" : "");
+}
+
+expected<void, std::string> vnf_drivers::take_over() {
+  std::error_code absent;
+  std::set<std::string> names;
+  for (const auto& record : std::filesystem::directory_iterator{hosted_, absent})
+    if (auto survivor = survivor_in(record)) {
+      names.insert(survivor->instance.name);
+      survivors_.push_back(std::move(*survivor));
+    } else
+      spdlog::warn("instance {} is not as it was, or no longer fits the cluster file: it is to be made anew",
+                   record.path().filename().string());
+  return stop_all(names);
+}
+
+std::optional<actors::surviving_vnf> vnf_drivers::survivor_in(const std::filesystem::path& record) {
+  std::ifstream file{record, std::ios::binary};
+  std::string settings;
+  std::uint32_t index = 0;
+  if (!(std::getline(file, settings) >> index).ignore() || settings != arm_settings() || index >= dataplane::max_ports)
+    return std::nullopt;
+  const auto wanted = model::decode<model::instantiate_request>(std::string{std::istreambuf_iterator<char>{file}, {}});
+  const auto name = record.filename().string();
+  if (!wanted || wanted->instance.name != name)
+    return std::nullopt;
+  const auto& [instance, vnf_class, state] = *wanted;
+  if (vnf_class.ports ? !adopt(name, *vnf_class.ports) : !alive(name))
+    return std::nullopt;
+  indices_[name] = index;
+  return actors::surviving_vnf{instance, vnf_class, arms_of(spec_of(instance, vnf_class, index), vnf_class)};
+}
+
+std::vector<actors::surviving_vnf> vnf_drivers::take_survivors() {
+  return std::exchange(survivors_, {});
+}
 
 std::uint32_t vnf_drivers::index_of(const std::string& instance) {
   const auto is_taken = [&](std::uint32_t index) {
@@ -65,21 +111,42 @@ std::uint32_t vnf_drivers::index_of(const std::string& instance) {
   return indices_[instance] = out;
 }
 
-expected<started_instance, driver_error> vnf_drivers::start_with(const model::vnf_class& vnf_class,
-                                                                 const instance_spec& spec) {
-  if (vnf_class.driver != "memif")
-    return netns_.start(spec);
-  if (spec.setup.size() != 1)
-    return unexpected{driver_error{driver_error::kind::setup, "driver 'memif' needs one command in 'setup'"}};
-  return memif_.start({spec.name, spec.setup.front(), spec.index});
-}
-
 expected<actors::started_vnf, std::string> vnf_drivers::start(const model::vnf_instance& instance,
                                                               const model::vnf_class& vnf_class) {
-  if (vnf_class.ports) {
-    auto adopted = adopt(instance.name, *vnf_class.ports);
-    return adopted ? of_tenant(vnf_class, std::move(*adopted)) : std::move(adopted);
+  if (instance.name.find('/') != std::string::npos) // it names files, and has come by the network
+    return unexpected{"'" + instance.name + "' is no name of an instance"};
+  const auto record = hosted_ / instance.name;
+  std::error_code seen_below;
+  std::filesystem::remove(record, seen_below); // one that is half made has none
+  const auto spec = spec_of(instance, vnf_class, index_of(instance.name));
+  if (const auto made = make(spec, vnf_class); !made) {
+    indices_.erase(instance.name);
+    return unexpected{made.error()};
   }
+  std::filesystem::create_directories(hosted_, seen_below);
+  std::ofstream file{record, std::ios::binary};
+  file << arm_settings() << '\n'
+       << spec.index << '\n'
+       << model::encode(model::instantiate_request{instance, vnf_class, {}});
+  if (!file.flush())
+    spdlog::warn("{} can't be written: the instance will not outlive this process", record.string());
+  return arms_of(spec, vnf_class);
+}
+
+expected<void, std::string> vnf_drivers::make(const instance_spec& spec, const model::vnf_class& vnf_class) {
+  if (vnf_class.ports)
+    return adopt(spec.name, *vnf_class.ports);
+  const bool is_memif = vnf_class.driver == "memif";
+  if (is_memif && spec.setup.size() != 1)
+    return unexpected{std::string{"driver 'memif' needs one command in 'setup'"}};
+  if (const auto started = is_memif ? memif_.start({spec.name, spec.setup.front(), spec.index}) : netns_.start(spec);
+      !started)
+    return unexpected{started.error().message};
+  return {};
+}
+
+instance_spec vnf_drivers::spec_of(const model::vnf_instance& instance, const model::vnf_class& vnf_class,
+                                   std::uint32_t index) const {
   const auto interfaces = vnf_arm_interfaces(instance.name);
   instance_spec spec;
   spec.name = instance.name;
@@ -88,33 +155,43 @@ expected<actors::started_vnf, std::string> vnf_drivers::start(const model::vnf_i
   spec.program = vnf_class.command;
   spec.in_interface = interfaces.in;
   spec.out_interface = interfaces.out;
-  spec.index = index_of(instance.name);
+  spec.index = index;
+  spec.forwards_ipv6 = has_ipv6_;
   spec.mtu = mtu_;
   spec.path_vlans = vnf_class.rewrites ? dataplane::max_path_vlan : 0;
-  auto started = start_with(vnf_class, spec);
-  if (!started) {
-    indices_.erase(instance.name);
-    return unexpected{started.error().message};
-  }
-  return of_tenant(vnf_class, {arm_port(instance.name, started->in, false, mtu_),
-                               arm_port(instance.name, started->out, true, mtu_)});
+  return spec;
 }
 
-expected<actors::started_vnf, std::string> vnf_drivers::adopt(const std::string& instance,
-                                                              const model::static_ports& ports) {
+actors::started_vnf vnf_drivers::arms_of(const instance_spec& spec, const model::vnf_class& vnf_class) const {
+  const auto ports_for = [&](const auto& arms) {
+    return actors::started_vnf{arm_port(spec.name, arms.in, false, mtu_), arm_port(spec.name, arms.out, true, mtu_),
+                               spec.index};
+  };
+  auto out = vnf_class.ports               ? ports_for(*vnf_class.ports)
+             : vnf_class.driver == "memif" ? ports_for(memif_.arms_of(spec.name, spec.index))
+                                           : ports_for(netns_driver::arms_of(spec));
+  if (vnf_class.tenants.size() == 1) // what comes out of it is that tenant's
+    out.in.tenant = out.out.tenant = vnf_class.tenants.front();
+  return out;
+}
+
+expected<void, std::string> vnf_drivers::adopt(const std::string& instance, const model::static_ports& ports) {
   for (const auto* port : {&ports.in, &ports.out})
     if (!has_carrier(port->interface))
       return unexpected{"device " + port->interface + " of " + instance + " is not here, or has no link"};
   const std::lock_guard lock{mutex_};
   static_.insert_or_assign(instance, ports);
-  return actors::started_vnf{arm_port(instance, ports.in, false, mtu_), arm_port(instance, ports.out, true, mtu_)};
+  return {};
 }
 
 expected<void, std::string> vnf_drivers::stop(const std::string& instance) {
+  if (instance.find('/') != std::string::npos) // start() refuses it
+    return {};
+  std::error_code absent;
+  std::filesystem::remove(hosted_ / instance, absent);
   {
     const std::lock_guard lock{mutex_};
-    if (static_.erase(instance) > 0)
-      return {};
+    static_.erase(instance);
   }
   for (auto stopped : {netns_.stop(instance), memif_.stop(instance)})
     if (!stopped)
@@ -140,8 +217,12 @@ bool vnf_drivers::alive(const std::string& instance) const {
   return netns_.alive(instance) || memif_.alive(instance);
 }
 
-expected<void, std::string> vnf_drivers::stop_all() {
-  for (auto stopped : {netns_.stop_all(), memif_.stop_all()})
+expected<void, std::string> vnf_drivers::stop_all(const std::set<std::string>& spared) {
+  std::error_code absent;
+  for (const auto& record : std::filesystem::directory_iterator{hosted_, absent})
+    if (!spared.contains(record.path().filename()))
+      std::filesystem::remove(record, absent);
+  for (auto stopped : {netns_.stop_all(spared), memif_.stop_all(spared)})
     if (!stopped)
       return unexpected{stopped.error().message};
   return {};

@@ -40,6 +40,17 @@ driver_error host_error(std::string message) {
 
 } // namespace
 
+started_instance memif_driver::arms_of(const std::string& name, std::uint32_t index) const {
+  const auto arm = [&](bool is_out) {
+    auto made = arm_addresses(index, is_out);
+    made.interface = "vdev:net_memif" + std::to_string(2 * index + (is_out ? 1 : 0)) +
+                     ",role=client,id=0,socket-abstract=no,socket=" + path_of(name, is_out ? ".out" : ".in").string() +
+                     ",mac=" + to_string(made.edge_mac);
+    return made;
+  };
+  return {name, {}, arm(false), arm(true)};
+}
+
 expected<started_instance, driver_error> memif_driver::start(const function_spec& spec) {
   if (auto stopped = stop(spec.name); !stopped)
     return unexpected{stopped.error()};
@@ -48,14 +59,12 @@ expected<started_instance, driver_error> memif_driver::start(const function_spec
   std::filesystem::permissions(records_, std::filesystem::perms::owner_all, failure);
   if (failure)
     return unexpected{host_error(records_.string() + ": " + failure.message())};
-  started_instance out{spec.name, {}, arm_addresses(spec.index, false), arm_addresses(spec.index, true)};
-  const auto words = [&](vnf_arm& arm, unsigned side, const char* what) {
-    const auto socket = path_of(spec.name, what).string();
-    arm.interface = "vdev:net_memif" + std::to_string(2 * spec.index + side) +
-                    ",role=client,id=0,socket-abstract=no,socket=" + socket + ",mac=" + to_string(arm.edge_mac);
-    return socket + "," + to_string(arm.vnf_address) + "," + to_string(arm.vnf_mac) + "," + to_string(arm.edge_mac);
+  auto out = arms_of(spec.name, spec.index);
+  const auto words = [&](const vnf_arm& arm, const char* what) {
+    return path_of(spec.name, what).string() + "," + to_string(arm.vnf_address) + "," + to_string(arm.vnf_mac) + "," +
+           to_string(arm.edge_mac);
   };
-  const auto in = words(out.in, 0, ".in"), other = words(out.out, 1, ".out");
+  const auto in = words(out.in, ".in"), other = words(out.out, ".out");
   const auto said =
       run_checked({.argv = {"sh", "-c", launch, path_of(spec.name, ""), spec.command, "--in", in, "--out", other},
                    .timeout = start_patience});
@@ -90,11 +99,11 @@ expected<void, driver_error> memif_driver::stop(std::string_view name) {
   return {};
 }
 
-expected<void, driver_error> memif_driver::stop_all() {
+expected<void, driver_error> memif_driver::stop_all(const std::set<std::string>& spared) {
   std::error_code failure;
   std::vector<std::string> names;
   for (const auto& entry : std::filesystem::directory_iterator{records_, failure})
-    if (entry.path().extension() == ".pid")
+    if (entry.path().extension() == ".pid" && !spared.contains(entry.path().stem()))
       names.push_back(entry.path().stem().string());
   for (const auto& name : names)
     (void)stop(name);

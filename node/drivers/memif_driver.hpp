@@ -32,9 +32,11 @@ public:
 
   /// The arms' `interface` is the device the edge's data plane is to open, in its own words.
   [[nodiscard]] expected<started_instance, driver_error> start(const function_spec& spec);
+  /// What start() returns for it.
+  [[nodiscard]] started_instance arms_of(const std::string& name, std::uint32_t index) const;
   /// One that is not there is fine.
   [[nodiscard]] expected<void, driver_error> stop(std::string_view name);
-  [[nodiscard]] expected<void, driver_error> stop_all();
+  [[nodiscard]] expected<void, driver_error> stop_all(const std::set<std::string>& spared = {});
   /// Whether the process runs. Cost: two file reads.
   [[nodiscard]] bool alive(std::string_view name) const;
 

@@ -300,6 +300,29 @@ void make_path_vlans(steps& to, const std::string& network_namespace, const vnf_
   to.explain("Unknown device type", "this kernel has no 802.1Q devices for paths; try: modprobe 8021q");
 }
 
+/// The same ways for IPv6. The function needs no address for them: the edge finds its arms by ARP.
+void make_ipv6_forwarding(steps& to, const started_instance& arms, std::uint16_t vlans) {
+  to.run(
+      {.argv = inside(arms.network_namespace, {"sysctl", "-q", "-w", "net.ipv6.conf.all.addr_gen_mode=1",
+                                               "net.ipv6.conf.all.forwarding=1", "net.ipv6.conf.all.disable_ipv6=0"})});
+  to.explain("No such file", "the cluster has IPv6 prefixes, and this kernel no IPv6");
+  std::ostringstream batch;
+  const auto lead = [&](const std::string& from, const std::string& device, const vnf_arm& by, const auto& table) {
+    batch << "neigh add " << edge_link_local << " lladdr " << to_string(by.edge_mac) << " dev " << device
+          << " nud permanent\n"
+          << "route add default via " << edge_link_local << " dev " << device << " table " << table << '\n'
+          << "rule add iif " << from << " table " << table << '\n';
+  };
+  lead("in", "out", arms.out, table_from_in);
+  lead("out", "in", arms.in, table_from_out);
+  for (std::uint16_t vlan = 1; vlan <= vlans; ++vlan) {
+    const auto tag = "." + std::to_string(vlan);
+    lead("in" + tag, "out" + tag, arms.out, tables_from_in_vlans + vlan);
+    lead("out" + tag, "in" + tag, arms.in, tables_from_out_vlans + vlan);
+  }
+  to.run({.argv = {"ip", "-6", "-netns", arms.network_namespace, "-batch", "-"}, .input = batch.str()});
+}
+
 void switch_offloads_off(steps& to, const instance_spec& spec, const std::string& network_namespace) {
   for (const auto& interface : {spec.in_interface, spec.out_interface})
     to.run({.argv = offloads_off(interface)});
@@ -365,6 +388,14 @@ vnf_arm arm_addresses(std::uint32_t index, bool out) {
 
 netns_driver::netns_driver(std::filesystem::path records) : records_{std::move(records)} {}
 
+started_instance netns_driver::arms_of(const instance_spec& spec) {
+  started_instance out{spec.name, vnf_namespace(spec.name, spec.generation), arm_addresses(spec.index, false),
+                       arm_addresses(spec.index, true)};
+  out.in.interface = spec.in_interface;
+  out.out.interface = spec.out_interface;
+  return out;
+}
+
 expected<started_instance, driver_error> netns_driver::start(const instance_spec& spec) {
   const auto host_error = [](std::string message) {
     return unexpected{driver_error{driver_error::kind::host, std::move(message)}};
@@ -392,10 +423,7 @@ expected<started_instance, driver_error> netns_driver::start(const instance_spec
   if (!write_record(path, mine))
     return host_error(path.string() + ": cannot be written: " + std::strerror(errno));
 
-  started_instance out{spec.name, mine.network_namespace, arm_addresses(spec.index, false),
-                       arm_addresses(spec.index, true)};
-  out.in.interface = spec.in_interface;
-  out.out.interface = spec.out_interface;
+  auto out = arms_of(spec);
   steps host;
   host.run({.argv = {"ip", "netns", "add", mine.network_namespace}});
   mine.identity = identify_namespace(mine.network_namespace);
@@ -406,6 +434,8 @@ expected<started_instance, driver_error> netns_driver::start(const instance_spec
   make_links(host, spec, mine.network_namespace, out.in, out.out);
   make_forwarding(host, mine.network_namespace, out.in, out.out, spec.program.empty());
   make_path_vlans(host, mine.network_namespace, out.in, out.out, spec.program.empty() ? spec.path_vlans : 0);
+  if (spec.forwards_ipv6 && spec.program.empty())
+    make_ipv6_forwarding(host, out, spec.path_vlans);
   switch_offloads_off(host, spec, mine.network_namespace);
   steps setup;
   const auto own_name = "GLOCAL_INSTANCE=" + spec.name;
@@ -462,11 +492,11 @@ expected<std::string, driver_error> netns_driver::run_inside(std::string_view na
   return std::move(*done);
 }
 
-expected<void, driver_error> netns_driver::stop_all() {
+expected<void, driver_error> netns_driver::stop_all(const std::set<std::string>& spared) {
   std::error_code failure;
   std::vector<std::string> names;
   for (const auto& entry : std::filesystem::directory_iterator{records_, failure})
-    if (entry.path().extension() == ".json")
+    if (entry.path().extension() == ".json" && !spared.contains(entry.path().stem()))
       names.push_back(entry.path().stem().string());
   expected<void, driver_error> out;
   for (const auto& name : names)

@@ -21,6 +21,7 @@
 #include <chrono>
 #include <cstdint>
 #include <filesystem>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -40,12 +41,17 @@ struct instance_spec {
   /// Differs between the instances of a node and is below 2^19: picks the arms' subnets and MACs.
   std::uint32_t index = 0;
   std::uint16_t mtu = 1500;
+  /// The kernel forwards IPv6 as well.
+  bool forwards_ipv6 = false;
   /// So many VLANs lead through it besides: what enters by `in.7` leaves by `out.7`, and the other way around. A
   /// program has the tags to itself.
   std::uint16_t path_vlans = 0;
   /// Bound on each setup command.
   std::chrono::milliseconds setup_timeout{20'000};
 };
+
+/// The edge on every arm, as a function's next hop for IPv6.
+inline constexpr auto edge_link_local = "fe80::1";
 
 struct vnf_arm {
   /// Device in the caller's namespace, for the data plane to open.
@@ -87,14 +93,16 @@ public:
 
   /// Makes the instance, runs its setup and returns its arms, up and ready for traffic. On failure nothing is left.
   [[nodiscard]] expected<started_instance, driver_error> start(const instance_spec& spec);
+  /// What start() returns for it.
+  [[nodiscard]] static started_instance arms_of(const instance_spec& spec);
   /// Runs a shell command inside a started instance, within `time`. @return what it wrote.
   [[nodiscard]] expected<std::string, driver_error> run_inside(std::string_view name, const std::string& line,
                                                                const std::string& input,
                                                                std::chrono::milliseconds time) const;
   /// Removes a started instance; one that is not there is fine.
   [[nodiscard]] expected<void, driver_error> stop(std::string_view name);
-  /// Stops every instance there is a record of.
-  [[nodiscard]] expected<void, driver_error> stop_all();
+  /// Stops every instance there is a record of, but those named.
+  [[nodiscard]] expected<void, driver_error> stop_all(const std::set<std::string>& spared = {});
   /// Whether the instance's namespace and the processes its setup left running are still there, and both arms have
   /// carrier. Cost: a few file reads, no process.
   [[nodiscard]] bool alive(std::string_view name) const;

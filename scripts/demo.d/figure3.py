@@ -36,7 +36,7 @@ IN, OUT = 0, 1  # arms of an instance
 class WebSites:
     """nginx in the Internet host: the good site and, on its own address, the malicious one."""
 
-    def __init__(self, directory):
+    def __init__(self, directory, addresses=(GOOD, MALICIOUS)):
         self.directory = directory
         root = directory / "www"
         root.mkdir()
@@ -54,8 +54,7 @@ http {{
   access_log {directory}/access.log;
   client_body_temp_path {directory}/t1; proxy_temp_path {directory}/t2; fastcgi_temp_path {directory}/t3;
   uwsgi_temp_path {directory}/t4; scgi_temp_path {directory}/t5;
-  server {{ listen {GOOD}:80; root {root}; }}
-  server {{ listen {MALICIOUS}:80; root {root}; }}
+  server {{ {" ".join(f"listen {address}:80;" for address in addresses)} root {root}; }}
 }}
 """)
 

@@ -1,14 +1,15 @@
-"""An edge that stands still, or is killed: what it could not take is counted under a reason, and a connection through it goes on
+"""An edge that stands still, is killed or is upgraded: what it could not take is counted under a reason, and a connection through it goes on
 along its chain without being decided again."""
 
 import pathlib
+import shutil
 import subprocess
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts" / "demo.d"))
 
 from figure3 import CLUSTER, CONFIG, DECIDER, EDGES, GOOD, WebSites  # noqa: E402
-from lab import GLOCAL, await_edges, eventually, glocal, glocal_json, in_host, run_scenario, status_by_node  # noqa: E402
+from lab import GLOCAL, await_edges, edited, eventually, glocal, glocal_json, in_host, run_directory, run_scenario, status_by_node  # noqa: E402
 
 RING_FRAMES = 2048
 # One connection, and the page by it for each line that it reads.
@@ -69,9 +70,37 @@ def check_lost(report):
     report.check("edge_down" in glocal("status").stdout, "and shown", "glocal status")
 
 
+def config(directory):
+    """Figure 3 with firewalls that pick up no connection in its middle, and a DPDK function beside them."""
+    file = directory / "figure3.yaml"
+    file.write_text(edited(CONFIG.read_text(), [
+        ("ct state established", "ct state new tcp flags != syn drop\n            ct state established"),
+        ("vnf_classes:\n", f'vnf_classes:\n  - {{name: shield, driver: memif, setup: ["{GLOCAL}-ddos-filter --rate 0"]}}\n'),
+        ("instances:\n", "instances:\n  - {name: shield-1, class: shield, node: dc1}\n"),
+        ("chain: [", "chain: [shield, "),
+    ]))
+    return file
+
+
+def upgrade(report, name, program):
+    def runs():
+        return in_host(name, "readlink", f"/proc/{pid}/exe", check=False).stdout.strip()
+
+    pid = status_by_node()[name]["pid"]
+    program.unlink()
+    in_host(name, "kill", "-USR2", pid)
+    log = pathlib.Path(run_directory(), CLUSTER, f"{name}.log")
+    eventually(lambda: "no upgrade" in log.read_text(), "an upgrade to nothing is refused")
+    shutil.copy(GLOCAL.with_name("glocald"), program)
+    in_host(name, "kill", "-USR2", pid)
+    eventually(lambda: runs() == str(program) and status_by_node()[name].get("ready"), f"{name} runs the new program", 60)
+    report.check(status_by_node()[name]["pid"] == pid, f"{name} is upgraded in its process", pid)
+
+
 def run(report, directory):
     web = WebSites(directory)
-    glocal("up", CONFIG)
+    program = pathlib.Path(shutil.copy(GLOCAL.with_name("glocald"), directory.resolve()))
+    glocal("up", config(directory), "--glocald", program)
     await_edges(EDGES, "web")
     web.start()
     with subprocess.Popen([GLOCAL, "exec", "subscriber", "--", "/usr/bin/python3", "-c", CLIENT], stdin=subprocess.PIPE,
@@ -86,7 +115,9 @@ def run(report, directory):
         report.check(fetches(), "a page is fetched", "by a connection that stays")
         decided, = glocal_json("flow", "ls")["flows"]
         check_overflow(report)
+        in_host(DECIDER, "ethtool", "-K", "attach0", "gro", "on")  # as a card has it
         check_lost(report)
+        report.check("generic-receive-offload: off" in in_host(DECIDER, "ethtool", "-k", "attach0").stdout, "an edge has its frames one by one", "GRO")
         check_warm(DECIDER)
         report.check(edge(DECIDER)["packet_ins"] == 0, "nobody was asked about it", f"{edge(DECIDER)['packet_ins']} packet-ins")
         taken, = eventually(lambda: [one for one in glocal_json("flow", "ls")["flows"] if one["version"] != decided["version"]],
@@ -97,6 +128,8 @@ def run(report, directory):
             in_host(name, "kill", "-KILL", pid)
             back_after(name, pid)
             check_warm(name)
+        upgrade(report, "dc1", program)
+        check_warm("dc1")
 
 
 if __name__ == "__main__":
