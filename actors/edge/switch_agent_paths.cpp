@@ -179,7 +179,7 @@ void switch_agent::forget_idle_paths() {
 void switch_agent::try_uncounted_paths(std::vector<model::path_id> unused) {
   constexpr std::size_t at_once = 4096;
   std::ranges::sort(unused);
-  std::ranges::rotate(unused, std::ranges::upper_bound(unused, last_tried_));
+  std::rotate(unused.begin(), std::ranges::upper_bound(unused, last_tried_), unused.end());
   unused.resize(std::min(unused.size(), at_once));
   for (const auto id : unused) {
     submit(remove_path{.id = id, .unless_used = true});

@@ -273,6 +273,14 @@ void make_forwarding(steps& to, const std::string& network_namespace, const vnf_
         network_namespace);
 }
 
+/// Lines for `ip -batch`: what comes in by `from` leaves by `device`, to the edge at `via` and `mac`.
+void lead(std::ostream& batch, const std::string& from, const std::string& device, const std::string& via,
+          const mac_address& mac, const std::string& table) {
+  batch << "neigh add " << via << " lladdr " << to_string(mac) << " dev " << device << " nud permanent\n"
+        << "route add default via " << via << " dev " << device << " onlink table " << table << '\n'
+        << "rule add iif " << from << " table " << table << '\n';
+}
+
 /// Each path's way through a function that rewrites: from in.7 to out.7 and back.
 void make_path_vlans(steps& to, const std::string& network_namespace, const vnf_arm& in, const vnf_arm& out,
                      std::uint16_t count) {
@@ -280,23 +288,18 @@ void make_path_vlans(steps& to, const std::string& network_namespace, const vnf_
     return;
   to.run({.argv = inside(network_namespace, {"sysctl", "-q", "-w", "net.ipv4.conf.default.rp_filter=0",
                                              "net.ipv4.conf.default.send_redirects=0"})});
-  std::string batch;
+  std::ostringstream batch;
   for (std::uint16_t vlan = 1; vlan <= count; ++vlan) {
-    const auto tag = std::to_string(vlan);
+    const auto tag = "." + std::to_string(vlan);
     for (const auto* link : {"in", "out"})
-      batch += std::string{"link add link "} + link + " name " + link + "." + tag + " type vlan id " + tag +
-               "\nlink set " + link + "." + tag + " up\n";
-    const auto lead = [&](const char* from, const char* to_link, const vnf_arm& by, std::uint32_t table) {
-      const auto device = std::string{to_link} + "." + tag;
-      batch += "neigh add " + to_string(by.edge_address) + " lladdr " + to_string(by.edge_mac) + " dev " + device +
-               " nud permanent\nroute add default via " + to_string(by.edge_address) + " dev " + device +
-               " onlink table " + std::to_string(table + vlan) + "\nrule add iif " + from + "." + tag + " table " +
-               std::to_string(table + vlan) + "\n";
-    };
-    lead("in", "out", out, tables_from_in_vlans);
-    lead("out", "in", in, tables_from_out_vlans);
+      batch << "link add link " << link << " name " << link << tag << " type vlan id " << vlan << "\nlink set " << link
+            << tag << " up\n";
+    lead(batch, "in" + tag, "out" + tag, to_string(out.edge_address), out.edge_mac,
+         std::to_string(tables_from_in_vlans + vlan));
+    lead(batch, "out" + tag, "in" + tag, to_string(in.edge_address), in.edge_mac,
+         std::to_string(tables_from_out_vlans + vlan));
   }
-  to.ip(batch, network_namespace);
+  to.ip(batch.str(), network_namespace);
   to.explain("Unknown device type", "this kernel has no 802.1Q devices for paths; try: modprobe 8021q");
 }
 
@@ -307,19 +310,14 @@ void make_ipv6_forwarding(steps& to, const started_instance& arms, std::uint16_t
                                                "net.ipv6.conf.all.forwarding=1", "net.ipv6.conf.all.disable_ipv6=0"})});
   to.explain("No such file", "the cluster has IPv6 prefixes, and this kernel no IPv6");
   std::ostringstream batch;
-  const auto lead = [&](const std::string& from, const std::string& device, const vnf_arm& by, const auto& table) {
-    batch << "neigh add " << edge_link_local << " lladdr " << to_string(by.edge_mac) << " dev " << device
-          << " nud permanent\n"
-          << "route add default via " << edge_link_local << " dev " << device << " table " << table << '\n'
-          << "rule add iif " << from << " table " << table << '\n';
+  const auto both_ways = [&](const std::string& tag, const std::string& from_in, const std::string& from_out) {
+    lead(batch, "in" + tag, "out" + tag, edge_link_local, arms.out.edge_mac, from_in);
+    lead(batch, "out" + tag, "in" + tag, edge_link_local, arms.in.edge_mac, from_out);
   };
-  lead("in", "out", arms.out, table_from_in);
-  lead("out", "in", arms.in, table_from_out);
-  for (std::uint16_t vlan = 1; vlan <= vlans; ++vlan) {
-    const auto tag = "." + std::to_string(vlan);
-    lead("in" + tag, "out" + tag, arms.out, tables_from_in_vlans + vlan);
-    lead("out" + tag, "in" + tag, arms.in, tables_from_out_vlans + vlan);
-  }
+  both_ways("", table_from_in, table_from_out);
+  for (std::uint16_t vlan = 1; vlan <= vlans; ++vlan)
+    both_ways("." + std::to_string(vlan), std::to_string(tables_from_in_vlans + vlan),
+              std::to_string(tables_from_out_vlans + vlan));
   to.run({.argv = {"ip", "-6", "-netns", arms.network_namespace, "-batch", "-"}, .input = batch.str()});
 }
 

@@ -74,7 +74,7 @@ switch_config bench::small() {
   return config;
 }
 
-bench::bench(switch_config config, lcore_channel::sizes rings)
+bench::bench(const switch_config& config, lcore_channel::sizes rings)
     : channel{rings, [] {}, [] {}}, edge{config, channel, now_ns} {}
 
 bench::~bench() {

@@ -44,7 +44,7 @@ private:
 
 class bench {
 public:
-  explicit bench(switch_config config = small(), lcore_channel::sizes rings = {});
+  explicit bench(const switch_config& config = small(), lcore_channel::sizes rings = {});
   /// Aborts when a buffer was lost, so that no test can forget to look.
   ~bench();
 
