@@ -194,7 +194,7 @@ struct store_settings {
   /// Of each edge's reads of the store; 0 entries: none.
   std::uint32_t cache_entries = 65'536;
   std::uint32_t cache_bytes = 16u << 20;
-  /// Of values in each store node's memory; 0: a quarter of what its machine has.
+  /// Of rows in each store node's memory; 0: a quarter of what its machine has.
   std::uint32_t memory_mib = 0;
   /// Of memory that each store node takes when it starts. Unless it is 0, the log has its spare segments then, too.
   std::uint32_t reserve_mib = 0;

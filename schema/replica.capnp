@@ -72,11 +72,13 @@ struct ReplicaMessage {
       part     @6 :UInt32;
       last     @7 :Bool;
       entries  @8 :List(Store.Entry);
-      leases   @9 :List(LeaseRecord);
+      leases   @9 :List(LeaseRecord);   # all of them come before the first entry
+      transfer @15 :UInt64;             # from 1 on; parts of two transfers do not go together
     }
     snapshotReply :group {
-      at   @10 :Position;
-      next @11 :UInt32;
+      unused   @10 :Position;
+      next     @11 :UInt32;
+      transfer @16 :UInt64;
     }
     join     @12 :Void;
     takeOver @13 :Void;

@@ -68,8 +68,8 @@ inline std::vector<replica_message> messages() {
   return {with(append_message{{2, 9}, log(), 8, 5}),
           with(append_message{{2, 9}, {}, 9, 6}),
           with(append_reply{9, 11, true, 5, set_of(table::paths), 77}),
-          with(snapshot_message{{3, 20}, 19, 2, true, {row, row}, {{7, std::chrono::seconds{10}, 11, 5}}}),
-          with(snapshot_reply{{3, 20}, 3}),
+          with(snapshot_message{{3, 20}, 19, 2, true, {row, row}, {{7, std::chrono::seconds{10}, 11, 5}}, 6}),
+          with(snapshot_reply{6, 3}),
           with(join_message{}),
           with(take_over_message{}),
           with(stale_reply{})};

@@ -2,13 +2,13 @@
 // Where slots keep their committed state between restarts.
 //
 // Invariant: a batch of mutations is on disk whole or not at all. Threading: one thread at a time per engine, any
-// thread (engine_actor owns it); what values() gives is for all threads. Implementations: memory_engine (tests),
+// thread (engine_actor owns it); what rows() gives is for all threads. Implementations: memory_engine (tests),
 // rocksdb_engine.
 
 #include "base/expected.hpp"
 #include "store/log_position.hpp"
 #include "store/shared_entry.hpp"
-#include "store/value_reader.hpp"
+#include "store/stored_rows.hpp"
 
 #include <functional>
 #include <map>
@@ -37,6 +37,10 @@ struct lease_record {
 /// Of the rows of a lease that ends: none lapses, however many they are.
 inline constexpr std::uint32_t all_at_once = ~std::uint32_t{0};
 
+/// @param leases ascending.
+[[nodiscard]] bool has_lapsed(const shared_entry& row, std::span<const lease_record> leases) noexcept;
+
+/// With the link from its lease, where it has one.
 struct put_entry {
   shared_entry entry;
 
@@ -58,7 +62,24 @@ struct erase_lease {
 
   bool operator==(const erase_lease&) const = default;
 };
-using mutation = std::variant<put_entry, erase_entry, put_lease, erase_lease>;
+/// A leased row has changed or is gone.
+struct erase_link {
+  lease_link link;
+
+  bool operator==(const erase_link&) const = default;
+};
+/// How many rows of a table hang on a lease; of lease 0, how many the table has in all. So nobody has to read them to
+/// know. As a mutation it takes the place of the one before.
+struct tally {
+  lease_id lease = 0;
+  glocal::store::table table{};
+  std::uint64_t rows = 0;
+  /// Of a lease: those that are left from before it ended, which are not among `rows`.
+  std::uint64_t lapsed = 0;
+
+  bool operator==(const tally&) const = default;
+};
+using mutation = std::variant<put_entry, erase_entry, put_lease, erase_lease, erase_link, tally>;
 
 /// Changes of one slot up to revision `index`, applied together with it and with the position in the slot's log.
 struct slot_write {
@@ -71,24 +92,16 @@ struct slot_write {
 /// What a slot starts from.
 struct slot_image {
   revision index = 0;
-  /// In no order; of one table at one revision always in the same.
+  /// In no order.
   std::vector<shared_entry> entries;
   /// Ascending.
   std::vector<lease_record> leases;
   /// The last entry of the slot's log that is in it; all zero where the slot has no log.
   log_position at{};
-  /// Places in `entries`, ascending, of those that are without their values, which `values` reads.
-  std::vector<std::uint32_t> cold{};
-  /// Null where nothing is cold, nor may get so.
-  std::shared_ptr<const value_reader> values{};
-
-  /// Adds what was read from an engine, without its value when that is beyond the `value_bytes` that are left.
-  void add(entry row, std::size_t& value_bytes);
-  /// The row at a place of `entries`, with its value. Throws value_lost.
-  [[nodiscard]] entry row(std::size_t place) const;
-  [[nodiscard]] bool has_lapsed(const shared_entry& row) const noexcept;
-  /// Reads what is cold. Throws value_lost.
-  void warm();
+  /// The tables of which nothing is in `entries`, and the leases' rows in them.
+  std::vector<tally> cold{};
+  /// Has all rows. Null where nothing is cold, nor may get so.
+  std::shared_ptr<const stored_rows> stored{};
 };
 
 /// What an engine directory belongs to; refused when it does not fit.
@@ -121,8 +134,20 @@ public:
   }
   /// Everything applied survives a loss of power when it returns. Cost: writes what was applied since the last one.
   [[nodiscard]] virtual expected<void, engine_failure> flush() = 0;
-  /// Puts `image` in the place of all that `slot` holds, atomically; as durable as apply().
-  [[nodiscard]] virtual expected<void, engine_failure> replace(slot_id slot, const slot_image& image) = 0;
+  /// Of all that `slot` holds and has staged; as durable as apply().
+  [[nodiscard]] virtual expected<void, engine_failure> erase(slot_id slot) = 0;
+
+  // A slot's state is replaced by one that is staged beside it, in as many steps as its size takes.
+
+  /// What was staged before goes.
+  [[nodiscard]] virtual expected<void, engine_failure> begin_staging(slot_id slot) = 0;
+  /// As apply(). REQUIRES: all are of one slot.
+  [[nodiscard]] virtual expected<void, engine_failure> stage(std::span<const slot_write> writes) = 0;
+  /// Reads what is staged, and goes on to read it when it was adopted.
+  [[nodiscard]] virtual std::shared_ptr<const stored_rows> staged_rows(slot_id slot) = 0;
+  /// Puts it in the place of all that `slot` holds, atomically; as durable as apply().
+  [[nodiscard]] virtual expected<void, engine_failure> adopt(slot_id slot) = 0;
+
   /// Which life of this disk it is: another one, and a greater one, whenever the directory was made anew.
   [[nodiscard]] virtual std::uint64_t incarnation() const = 0;
   /// How many replicas of each slot have left this disk for good, where any has: one that comes back has nothing of
@@ -133,18 +158,25 @@ public:
   /// Whether a log was ever begun beside this engine. Once it was, a disk without one has lost it.
   [[nodiscard]] virtual expected<bool, engine_failure> has_log() = 0;
   [[nodiscard]] virtual expected<void, engine_failure> note_log() = 0;
-  /// The state of `slot`; an empty image when it never held anything. Values beyond `value_bytes` stay cold, the others
-  /// are taken off it. Cost: O(its entries).
-  [[nodiscard]] virtual expected<slot_image, engine_failure> load(slot_id slot, std::size_t& value_bytes) = 0;
+  /// The state of `slot` with all rows cold; an empty image when it never held anything. Cost: O(its leases).
+  [[nodiscard]] virtual expected<slot_image, engine_failure> load_cold(slot_id slot) = 0;
+  /// The same with the tables that fit `room` bytes of memory, the smallest first; these are taken off it.
+  /// Cost: O(what fits).
+  [[nodiscard]] expected<slot_image, engine_failure> load(slot_id slot, std::size_t& room);
   [[nodiscard]] expected<slot_image, engine_failure> load(slot_id slot) {
     auto all = ~std::size_t{0};
     return load(slot, all);
   }
-  /// Reads what is applied to `slot`; keeps the files open as long as it lives.
-  [[nodiscard]] virtual std::shared_ptr<const value_reader> values(slot_id slot) = 0;
-  /// Entries of one slot and table with key > `after` (all when empty) and starting with `prefix`, ascending.
-  [[nodiscard]] virtual expected<std::vector<entry>, engine_failure>
-  scan(slot_id slot, table from, std::string_view prefix, std::string_view after, std::size_t limit) = 0;
+  /// Reads what is applied to `slot`, until something else is adopted; keeps the files open as long as it lives.
+  [[nodiscard]] virtual std::shared_ptr<const stored_rows> rows(slot_id slot) = 0;
 };
+
+/// An engine has two places for each slot, which take turns in holding its state and what is staged: one has the
+/// slot's number, and this is the other one of either.
+[[nodiscard]] constexpr slot_id other_place(slot_id place) noexcept {
+  constexpr slot_id second = 0x8000;
+  static_assert(limits::slots <= second);
+  return place ^ second;
+}
 
 } // namespace glocal::store

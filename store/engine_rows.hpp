@@ -4,17 +4,19 @@
 //   slot u16, 0x00                     → u64 index, u64 epoch, u64 log index
 //   slot u16, 0x01, lease u64          → u64 ttl in milliseconds, u64 version, where rows have lapsed u64 up to which
 //   slot u16, 0x02, table u8, key      → u64 version, u64 lease, value
+//   slot u16, 0x03, lease u64, table u8, version u64 → key
+//   slot u16, 0x04, lease u64, table u8              → u64 rows, u64 lapsed rows
+// "slot" is the slot's place (other_place).
 
 #include "base/bytes.hpp"
 #include "store/engine.hpp"
 
-#include <optional>
 #include <string>
 #include <string_view>
 
 namespace glocal::store {
 
-enum class record_type : std::uint8_t { index = 0, lease = 1, entry = 2 };
+enum class record_type : std::uint8_t { index = 0, lease = 1, entry = 2, link = 3, tally = 4 };
 constexpr std::size_t entry_header_bytes = 16;
 
 template <class Int>
@@ -52,6 +54,19 @@ inline std::string entry_key(slot_id slot, table in, std::string_view key) {
   return out;
 }
 
+inline void append_link_key(std::string& out, slot_id slot, const lease_link& link) {
+  append_record_key(out, slot, record_type::link);
+  append_be(out, link.lease);
+  out += static_cast<char>(link.table);
+  append_be(out, link.version);
+}
+
+/// The row of a change that takes a second record, write_change::link; else null.
+inline const shared_entry* leased_row(const mutation& change) noexcept {
+  const auto* put = std::get_if<put_entry>(&change);
+  return put != nullptr && put->entry.lease() != 0 ? &put->entry : nullptr;
+}
+
 /// How a change is written: its key behind what is in `key`, and, where it leaves something there, its value.
 struct write_change {
   slot_id slot;
@@ -82,6 +97,23 @@ struct write_change {
     append_lease_key(change.id);
     return false;
   }
+  bool operator()(const erase_link& change) const {
+    append_link_key(key, slot, change.link);
+    return false;
+  }
+  bool operator()(const tally& change) const {
+    append_record_key(key, slot, record_type::tally);
+    append_be(key, change.lease);
+    key += static_cast<char>(change.table);
+    append_be(value, change.rows);
+    append_be(value, change.lapsed);
+    return change.rows != 0 || change.lapsed != 0;
+  }
+  bool link(const shared_entry& row) const {
+    append_link_key(key, slot, {row.lease(), row.table(), row.version()});
+    value += row.key();
+    return true;
+  }
 
 private:
   void append_lease_key(lease_id lease) const {
@@ -96,14 +128,6 @@ inline std::string position_text(revision index, const log_position& at) {
   append_be(out, at.epoch);
   append_be(out, at.index);
   return out;
-}
-
-/// Key after slot and type: table, then the entry's key.
-inline std::optional<entry> read_entry(std::string_view key, std::string_view value) {
-  if (key.size() < 4 || value.size() < entry_header_bytes)
-    return std::nullopt;
-  return entry{static_cast<table>(key[3]), std::string{key.substr(4)}, std::string{value.substr(entry_header_bytes)},
-               read_be<std::uint64_t>(value), read_be<std::uint64_t>(value.substr(8))};
 }
 
 } // namespace glocal::store

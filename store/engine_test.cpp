@@ -1,5 +1,6 @@
 #include "store/memory_engine.hpp"
 #include "store/rocksdb_engine.hpp"
+#include "store/rocksdb_engine_tables_test.hpp"
 #include "store/temporary_directory_test.hpp"
 
 #include <catch2/catch.hpp>
@@ -22,6 +23,32 @@ slot_write sample(slot_id slot, revision index) {
            put_entry{entry{table::paths, "a/1", "other table", index, 0}}, put_lease{{7, 10s}}}};
 }
 
+std::vector<entry> scan(const stored_rows& rows, table in, std::string_view prefix, std::string_view from,
+                        std::size_t most = ~std::size_t{0}) {
+  std::vector<entry> out;
+  rows.scan(in, prefix, from, [&](const shared_entry& row) {
+    out.push_back(row);
+    return out.size() < most;
+  });
+  return out;
+}
+
+using links = std::vector<std::pair<revision, std::string>>;
+links links_of(const stored_rows& rows, const lease_link& from) {
+  links out;
+  rows.scan_links(from, [&](revision version, std::string_view key) {
+    out.emplace_back(version, key);
+    return true;
+  });
+  return out;
+}
+
+void replace(engine& disk, const slot_write& state) {
+  REQUIRE(disk.begin_staging(state.slot));
+  REQUIRE(disk.stage({&state, 1}));
+  REQUIRE(disk.adopt(state.slot));
+}
+
 void check_engine(engine& disk) {
   CHECK(disk.load(1)->index == 0);
   const slot_write writes[] = {sample(1, 4), sample(2, 9)};
@@ -33,23 +60,32 @@ void check_engine(engine& disk) {
   CHECK(image.index == 6);
   CHECK(image.entries.size() == 3);
   CHECK(image.leases == std::vector<lease_record>{{8, 20s}});
-  CHECK(entry(image.entries[0]) == entry{table::flows, "a/1", "one", 4, 7});
+  CHECK(image.stored->find(table::flows, "a/1") == shared_entry{table::flows, "a/1", "one", 4, 7});
   const auto other = *disk.load(2);
   CHECK(other.index == 9);
   CHECK(other.entries.size() == 4);
   CHECK(disk.load(3)->entries.empty());
 
-  CHECK(disk.scan(2, table::flows, "a/", "", 10)->size() == 2);
-  CHECK(disk.scan(2, table::flows, "a/", "", 1)->size() == 1);
-  CHECK(disk.scan(2, table::flows, "a/", "a/1", 10)->front().key == "a/2");
-  CHECK(disk.scan(2, table::flows, "", "", 10)->size() == 3);
-  CHECK(disk.scan(2, table::paths, "b", "", 10)->empty());
+  const auto& rows = *other.stored;
+  CHECK(scan(rows, table::flows, "a/", "a/").size() == 2);
+  CHECK(scan(rows, table::flows, "a/", "a/", 1).size() == 1);
+  CHECK(scan(rows, table::flows, "a/", key_after("a/1")).front().key == "a/2");
+  CHECK(scan(rows, table::flows, "", "").size() == 3);
+  CHECK(scan(rows, table::flows, "\xff", "\xff").size() == 1);
+  CHECK(scan(rows, table::paths, "b", "b").empty());
 }
 
 void check_replace(engine& disk) {
   const slot_write writes[] = {sample(1, 4), sample(2, 9)};
   REQUIRE(disk.apply(writes));
-  REQUIRE(disk.replace(1, {7, {entry{table::paths, "only", "this", 7, 8}}, {{8, 20s, 3}}, {2, 8}}));
+  const slot_write given_up{1, 5, {put_entry{entry{table::paths, "never", "adopted", 5, 0}}}, {2, 6}};
+  REQUIRE(disk.stage({&given_up, 1}));
+  CHECK(disk.load(1)->index == 4);
+  const auto staged = disk.staged_rows(1), before = disk.rows(1)->frozen();
+  replace(disk, {1, 7, {put_entry{entry{table::paths, "only", "this", 7, 8}}, put_lease{{8, 20s, 3}}}, {2, 8}});
+  CHECK(staged->find(table::paths, "only"));
+  CHECK(before->find(table::flows, "a/1"));
+  CHECK(links_of(*staged, {7, table::flows, 0}).empty());
   const slot_write more{1, 8, {put_entry{entry{table::paths, "and", "that", 8, 0}}}, {3, 9}};
   REQUIRE(disk.apply({&more, 1}));
   REQUIRE(disk.flush());
@@ -62,30 +98,48 @@ void check_replace(engine& disk) {
 }
 
 /// What memory does not hold is read from the disk, as it was when it was left there.
-void check_values(engine& disk) {
+void check_rows(engine& disk) {
   const slot_write writes[] = {sample(1, 4), sample(2, 9)};
   REQUIRE(disk.apply(writes));
-  const auto live = disk.values(1);
-  CHECK(live->read({table::flows, "a/1", "", 4, 7}) == "one");
-  CHECK_THROWS_AS(live->read({table::flows, "a/1", "", 3, 7}), value_lost);
-  CHECK_THROWS_AS(live->read({table::flows, "a/3", "", 4, 7}), value_lost);
+  const auto live = disk.rows(1);
+  CHECK(live->find(table::flows, "a/1").value() == "one");
+  CHECK_FALSE(live->find(table::flows, "a/3"));
   const auto before = live->frozen();
-  const slot_write change{1, 6, {put_entry{entry{table::flows, "a/1", "changed", 6, 7}}}};
+  const slot_write change{1,
+                          7,
+                          {erase_link{{7, table::flows, 4}}, put_entry{entry{table::flows, "a/1", "changed", 6, 7}},
+                           put_entry{entry{table::flows, "a/0", "new", 7, 7}}}};
   REQUIRE(disk.apply({&change, 1}));
-  CHECK(before->read({table::flows, "a/1", "", 4, 7}) == "one");
-  CHECK(live->read({table::flows, "a/1", "", 6, 7}) == "changed");
+  CHECK(before->find(table::flows, "a/1").value() == "one");
+  CHECK(live->find(table::flows, "a/1").value() == "changed");
+  CHECK(links_of(*before, {7, table::flows, 0}) == links{{4, "a/1"}});
+  CHECK(links_of(*live, {7, table::flows, 0}) == links{{6, "a/1"}, {7, "a/0"}});
+  CHECK(links_of(*live, {7, table::flows, 7}) == links{{7, "a/0"}});
+  CHECK(links_of(*live, {6, table::flows, 0}).empty());
+}
 
+void check_load(engine& disk) {
   const std::string large(1000, 'x');
-  const slot_write much{
-      3, 2, {put_entry{entry{table::paths, "a", large, 1, 0}}, put_entry{entry{table::paths, "b", large, 2, 0}}}};
+  const shared_entry small{table::paths, "c", large, 3, 0};
+  const std::vector<tally> of_flows{{0, table::flows, 2}, {7, table::flows, 1}};
+  const slot_write much{3,
+                        3,
+                        {put_entry{entry{table::flows, "a", large, 1, 7}},
+                         put_entry{entry{table::flows, "b", large, 2}}, put_entry{small}, of_flows[0], of_flows[1],
+                         tally{0, table::paths, 1}}};
   REQUIRE(disk.apply({&much, 1}));
-  std::size_t room = 1500;
-  auto image = *disk.load(3, room);
-  CHECK(room == 500);
-  REQUIRE(image.entries.size() == 2);
-  CHECK(image.cold == std::vector<std::uint32_t>{1});
-  CHECK(image.entries[1].value().empty());
-  CHECK(image.row(1).value == large);
+  std::size_t room = 2500;
+  const auto image = *disk.load(3, room);
+  CHECK(room == 2500 - memory_bytes(small));
+  CHECK((image.entries == std::vector{small}));
+  CHECK(image.cold == of_flows);
+  CHECK(disk.load(3)->cold.empty());
+
+  const slot_write uncounted{3, 4, {erase_entry{table::flows, "b"}}};
+  REQUIRE(disk.apply({&uncounted, 1}));
+  CHECK_THAT(disk.load(3).error().message, Catch::Contains("does not have the 2 rows"));
+  REQUIRE(disk.erase(3));
+  CHECK(disk.load(3)->index == 0);
 }
 
 std::string refusal(const temporary_directory& directory, const engine_identity& identity) {
@@ -104,32 +158,40 @@ TEST_CASE("memory_engine keeps slots apart and applies mutations") {
 TEST_CASE("an engine reads what memory does not hold, as of now or of a moment") {
   SECTION("memory_engine") {
     memory_engine disk;
-    check_values(disk);
+    check_rows(disk);
+    check_load(disk);
   }
   SECTION("rocksdb_engine") {
     const temporary_directory directory;
-    check_values(**open_rocksdb(directory.path(), {"c", 256}));
+    const auto disk = *open_rocksdb(directory.path(), {"c", 256});
+    check_rows(*disk);
+    check_load(*disk);
   }
 }
 
 TEST_CASE("rocksdb_engine replaces a slot by as many rows as make a file of their own") {
   const temporary_directory directory;
-  slot_image many{9000, {}, {{7, 0s, 0, 8000}}, {2, 8}};
+  const lease_record lease{7, 0s, 0, 8000};
+  slot_write many{1, 9000, {put_lease{lease}}, {2, 8}};
+  std::vector<shared_entry> rows;
   for (revision i = 2; i < 5000; ++i)
-    many.entries.emplace_back(entry{table::flows, "a/" + std::to_string(i), "new", i, 7});
+    many.mutations.emplace_back(put_entry{rows.emplace_back(table::flows, "a/" + std::to_string(i), "new", i, 7)});
   {
     const auto disk = *open_rocksdb(directory.path(), {"c", 256});
     const slot_write writes[] = {sample(0, 4), sample(1, 4), sample(2, 9)};
     REQUIRE(disk->apply(writes));
-    for (int i = 0; i < 12; ++i) // so that files are merged, too
-      REQUIRE(disk->replace(1, many));
+    for (int i = 0; i < 13; ++i) // so that files are merged, too
+      replace(*disk, many);
+    REQUIRE(disk->stage({&writes[1], 1}));
     REQUIRE(disk->flush());
   }
   const auto disk = *open_rocksdb(directory.path(), {"c", 256});
   const auto image = *disk->load(1);
-  std::ranges::sort(many.entries, {}, &shared_entry::key);
-  CHECK((image.entries == many.entries));
-  CHECK(image.leases == many.leases);
+  std::ranges::sort(rows, {}, &shared_entry::key);
+  CHECK((image.entries == rows));
+  CHECK(image.leases == std::vector{lease});
+  CHECK(links_of(*image.stored, {7, table::flows, 0}).size() == rows.size());
+  CHECK(scan(*disk->staged_rows(1), table::flows, "", "").empty());
   CHECK(image.at == many.at);
   CHECK(disk->load(0)->entries.size() == 4);
   CHECK(disk->load(2)->entries.size() == 4);
@@ -216,7 +278,9 @@ TEST_CASE("rocksdb_engine has of thousands of changes at once what it has of the
     if (roll(5) == 0)
       writes.back().mutations.emplace_back(erase_entry{in, key});
     else
-      writes.back().mutations.emplace_back(put_entry{entry{in, key, std::to_string(index), index, 0}});
+      writes.back().mutations.emplace_back(put_entry{entry{in, key, std::to_string(index), index, index % 2}});
+    if (index % 6 == 1) // also of links that are not there
+      writes.back().mutations.emplace_back(erase_link{{1, in, index - 2 * roll(2)}});
   }
   const temporary_directory directory;
   const auto at_once = *open_rocksdb(directory.path(), {"c", 256});
@@ -231,11 +295,29 @@ TEST_CASE("rocksdb_engine has of thousands of changes at once what it has of the
   for (slot_id slot = 1; slot <= 3; ++slot) {
     CHECK(at_once->load(slot)->index == one_by_one.load(slot)->index);
     for (const auto in : {table::flows, table::paths}) {
-      const auto expected = *one_by_one.scan(slot, in, "", "", writes.size() * 50);
+      const auto expected = scan(*one_by_one.rows(slot), in, "", "");
       CHECK(expected.size() > 100);
-      CHECK(*at_once->scan(slot, in, "", "", writes.size() * 50) == expected);
+      CHECK(scan(*at_once->rows(slot), in, "", "") == expected);
+      CHECK(links_of(*at_once->rows(slot), {1, in, 0}) == links_of(*one_by_one.rows(slot), {1, in, 0}));
     }
   }
+}
+
+TEST_CASE("a directory from before there were links and tallies gets them") {
+  const temporary_directory directory;
+  {
+    const auto disk = *open_rocksdb(directory.path(), {"c", 256});
+    const slot_write writes[] = {
+        sample(1, 4), {1, 6, {put_entry{entry{table::flows, "later", "", 6, 7}}, put_lease{{7, 10s, 5, 4}}}, {2, 8}}};
+    REQUIRE(disk->write(writes, true));
+  }
+  REQUIRE(make_format_4(directory.path()));
+  const auto disk = *open_rocksdb(directory.path(), {"c", 256});
+  const auto image = *disk->load_cold(1);
+  CHECK(image.index == 6);
+  CHECK(image.at == log_position{2, 8});
+  CHECK(image.cold == std::vector<tally>{{0, table::flows, 4}, {0, table::paths, 1}, {7, table::flows, 1, 1}});
+  CHECK(links_of(*image.stored, {7, table::flows, 0}) == links{{4, "a/1"}, {6, "later"}});
 }
 
 TEST_CASE("a directory that is not this cluster's, or in use, is refused with a reason") {

@@ -7,32 +7,68 @@ struct apply_to {
   memory_disk::slot_data& slot;
 
   void operator()(const put_entry& change) const {
-    slot.entries.insert_or_assign({change.entry.table(), std::string{change.entry.key()}}, change.entry);
+    const auto& row = change.entry;
+    slot.entries.insert_or_assign({row.table(), std::string{row.key()}}, row);
+    if (row.lease() != 0)
+      slot.links.insert_or_assign({row.lease(), row.table(), row.version()}, std::string{row.key()});
   }
   void operator()(const erase_entry& change) const { slot.entries.erase({change.table, change.key}); }
   void operator()(const put_lease& change) const { slot.leases.insert_or_assign(change.lease.id, change.lease); }
   void operator()(const erase_lease& change) const { slot.leases.erase(change.id); }
+  void operator()(const erase_link& change) const { slot.links.erase(change.link); }
+  void operator()(const tally& change) const {
+    if (change.rows == 0 && change.lapsed == 0)
+      slot.tallies.erase({change.lease, change.table});
+    else
+      slot.tallies.insert_or_assign({change.lease, change.table}, change);
+  }
 };
 
-class memory_values final : public value_reader {
-public:
-  memory_values(std::shared_ptr<const memory_disk> disk, slot_id slot) : disk_{std::move(disk)}, slot_{slot} {}
+void write_to(memory_disk::slot_data& slot, const slot_write& write) {
+  slot.index = write.index;
+  slot.at = write.at;
+  for (const auto& change : write.mutations)
+    std::visit(apply_to{slot}, change);
+}
 
-  std::string read(const entry& row) const override {
-    const auto slot = disk_->slots.find(slot_);
-    if (slot != disk_->slots.end())
-      if (const auto at = slot->second.entries.find({row.table, row.key});
-          at != slot->second.entries.end() && at->second.version == row.version)
-        return at->second.value;
-    throw value_lost{"the disk does not have version " + std::to_string(row.version) + " of '" + row.key + "'"};
+class memory_rows final : public stored_rows {
+public:
+  memory_rows(std::shared_ptr<memory_disk> disk, slot_id place) : disk_{std::move(disk)}, place_{place} {}
+
+  shared_entry find(table in, std::string_view key) const override {
+    const auto& rows = data().entries;
+    const auto at = rows.find({in, std::string{key}});
+    return at == rows.end() ? shared_entry{} : at->second;
   }
-  std::shared_ptr<const value_reader> frozen() const override {
-    return std::make_shared<memory_values>(std::make_shared<const memory_disk>(*disk_), slot_);
+  void scan(table in, std::string_view prefix, std::string_view from,
+            const std::function<bool(const shared_entry&)>& visit) const override {
+    const auto& rows = data().entries;
+    auto at = rows.lower_bound({in, std::string{from}});
+    while (at != rows.end() && at->first.first == in && at->first.second.starts_with(prefix) && visit(at->second))
+      ++at;
+  }
+  void scan_links(const lease_link& from, const std::function<bool(revision, std::string_view)>& visit) const override {
+    const auto& links = data().links;
+    auto at = links.lower_bound(from);
+    while (at != links.end() && at->first.lease == from.lease && at->first.table == from.table &&
+           visit(at->first.version, at->second))
+      ++at;
+  }
+  std::shared_ptr<const stored_rows> frozen() const override {
+    auto copy = std::make_shared<memory_disk>();
+    copy->slots[place_] = data();
+    return std::make_shared<memory_rows>(std::move(copy), place_);
   }
 
 private:
-  std::shared_ptr<const memory_disk> disk_;
-  slot_id slot_;
+  [[nodiscard]] const memory_disk::slot_data& data() const {
+    if (disk_->unreadable)
+      throw rows_lost{"the disk can't be read"};
+    return disk_->slots[place_];
+  }
+
+  std::shared_ptr<memory_disk> disk_;
+  slot_id place_;
 };
 
 } // namespace
@@ -40,13 +76,8 @@ private:
 expected<void, engine_failure> memory_engine::write(std::span<const slot_write> writes, bool sync) {
   if (disk_->broken)
     return unexpected{engine_failure{"the disk is broken"}};
-  for (const auto& write : writes) {
-    auto& slot = disk_->slots[write.slot];
-    slot.index = write.index;
-    slot.at = write.at;
-    for (const auto& change : write.mutations)
-      std::visit(apply_to{slot}, change);
-  }
+  for (const auto& write : writes)
+    write_to(disk_->slots[disk_->place_of(write.slot)], write);
   ++disk_->writes;
   disk_->syncs += sync;
   return {};
@@ -63,15 +94,36 @@ expected<void, engine_failure> memory_engine::flush() {
   return {};
 }
 
-expected<void, engine_failure> memory_engine::replace(slot_id slot, const slot_image& image) {
+expected<void, engine_failure> memory_engine::erase(slot_id slot) {
+  const auto cleared = begin_staging(slot);
+  return cleared ? adopt(slot) : cleared;
+}
+
+expected<void, engine_failure> memory_engine::begin_staging(slot_id slot) {
   if (disk_->broken)
     return unexpected{engine_failure{"the disk is broken"}};
-  auto& data = disk_->slots[slot];
-  data = {image.index, image.at, {}, {}};
-  for (const auto& row : image.entries)
-    data.entries.insert_or_assign({row.table(), std::string{row.key()}}, row);
-  for (const auto& lease : image.leases)
-    data.leases.insert_or_assign(lease.id, lease);
+  disk_->slots.erase(other_place(disk_->place_of(slot)));
+  return {};
+}
+
+expected<void, engine_failure> memory_engine::stage(std::span<const slot_write> writes) {
+  if (disk_->broken)
+    return unexpected{engine_failure{"the disk is broken"}};
+  for (const auto& write : writes)
+    write_to(disk_->slots[other_place(disk_->place_of(write.slot))], write);
+  return {};
+}
+
+std::shared_ptr<const stored_rows> memory_engine::staged_rows(slot_id slot) {
+  return std::make_shared<memory_rows>(disk_, other_place(disk_->place_of(slot)));
+}
+
+expected<void, engine_failure> memory_engine::adopt(slot_id slot) {
+  if (disk_->broken)
+    return unexpected{engine_failure{"the disk is broken"}};
+  disk_->slots.erase(disk_->place_of(slot));
+  if (!disk_->moved.insert(slot).second)
+    disk_->moved.erase(slot);
   return {};
 }
 
@@ -81,30 +133,18 @@ expected<std::uint64_t, engine_failure> memory_engine::end_life(slot_id slot) {
   return ++disk_->lives[slot];
 }
 
-std::shared_ptr<const value_reader> memory_engine::values(slot_id slot) {
-  return std::make_shared<memory_values>(disk_, slot);
+std::shared_ptr<const stored_rows> memory_engine::rows(slot_id slot) {
+  return std::make_shared<memory_rows>(disk_, disk_->place_of(slot));
 }
 
-expected<slot_image, engine_failure> memory_engine::load(slot_id slot, std::size_t& value_bytes) {
-  const auto& data = disk_->slots[slot];
-  slot_image image{data.index, {}, {}, data.at};
-  image.values = values(slot);
-  for (const auto& [key, row] : data.entries)
-    image.add(row, value_bytes);
+expected<slot_image, engine_failure> memory_engine::load_cold(slot_id slot) {
+  const auto& data = disk_->slots[disk_->place_of(slot)];
+  slot_image image{data.index, {}, {}, data.at, {}, rows(slot)};
   for (const auto& [id, lease] : data.leases)
     image.leases.push_back(lease);
+  for (const auto& [what, each] : data.tallies)
+    image.cold.push_back(each);
   return image;
-}
-
-expected<std::vector<entry>, engine_failure> memory_engine::scan(slot_id slot, table from, std::string_view prefix,
-                                                                 std::string_view after, std::size_t limit) {
-  const auto& rows = disk_->slots[slot].entries;
-  std::vector<entry> out;
-  for (auto at = after.empty() ? rows.lower_bound({from, std::string{prefix}})
-                               : rows.upper_bound({from, std::string{after}});
-       at != rows.end() && out.size() < limit && at->first.first == from && at->first.second.starts_with(prefix); ++at)
-    out.push_back(at->second);
-  return out;
 }
 
 } // namespace glocal::store

@@ -1,10 +1,11 @@
 #pragma once
 // An engine that forgets: for tests and simulation. A memory_disk outlives its engines, as a disk outlives processes.
-// What values() gives is for the engine's own thread.
+// What rows() gives is for the engine's own thread.
 
 #include "store/engine.hpp"
 
 #include <map>
+#include <set>
 #include <utility>
 
 namespace glocal::store {
@@ -14,9 +15,12 @@ struct memory_disk {
   struct slot_data {
     revision index = 0;
     log_position at{};
-    std::map<std::pair<table, std::string>, entry> entries;
+    std::map<std::pair<table, std::string>, shared_entry> entries;
     std::map<lease_id, lease_record> leases;
+    std::map<lease_link, std::string> links;
+    std::map<std::pair<lease_id, table>, tally> tallies;
   };
+  /// By place (other_place).
   std::map<slot_id, slot_data> slots;
   /// Set to make every further write fail, as a full or broken disk does.
   bool broken = false;
@@ -25,6 +29,12 @@ struct memory_disk {
   std::uint64_t incarnation = 1;
   bool has_log = false;
   std::map<slot_id, std::uint64_t> lives{};
+  /// Slots whose state is at their other place.
+  std::set<slot_id> moved{};
+  /// Set to make reads of rows fail.
+  bool unreadable = false;
+
+  [[nodiscard]] slot_id place_of(slot_id slot) const { return moved.contains(slot) ? other_place(slot) : slot; }
 
   /// As when the machine got a new disk.
   void wipe() { *this = memory_disk{{}, false, 0, 0, incarnation + 1, false}; }
@@ -38,7 +48,11 @@ public:
   [[nodiscard]] expected<void, engine_failure> write(std::span<const slot_write> writes, bool sync) override;
   [[nodiscard]] expected<void, engine_failure> apply(std::span<const slot_write> writes, const pause& between) override;
   [[nodiscard]] expected<void, engine_failure> flush() override;
-  [[nodiscard]] expected<void, engine_failure> replace(slot_id slot, const slot_image& image) override;
+  [[nodiscard]] expected<void, engine_failure> erase(slot_id slot) override;
+  [[nodiscard]] expected<void, engine_failure> begin_staging(slot_id slot) override;
+  [[nodiscard]] expected<void, engine_failure> stage(std::span<const slot_write> writes) override;
+  [[nodiscard]] std::shared_ptr<const stored_rows> staged_rows(slot_id slot) override;
+  [[nodiscard]] expected<void, engine_failure> adopt(slot_id slot) override;
   [[nodiscard]] std::uint64_t incarnation() const override { return disk_->incarnation; }
   [[nodiscard]] expected<std::map<slot_id, std::uint64_t>, engine_failure> lives() override { return disk_->lives; }
   [[nodiscard]] expected<std::uint64_t, engine_failure> end_life(slot_id slot) override;
@@ -48,11 +62,8 @@ public:
     return {};
   }
   using engine::apply;
-  using engine::load;
-  [[nodiscard]] expected<slot_image, engine_failure> load(slot_id slot, std::size_t& value_bytes) override;
-  [[nodiscard]] std::shared_ptr<const value_reader> values(slot_id slot) override;
-  [[nodiscard]] expected<std::vector<entry>, engine_failure> scan(slot_id slot, table from, std::string_view prefix,
-                                                                  std::string_view after, std::size_t limit) override;
+  [[nodiscard]] expected<slot_image, engine_failure> load_cold(slot_id slot) override;
+  [[nodiscard]] std::shared_ptr<const stored_rows> rows(slot_id slot) override;
 
 private:
   std::shared_ptr<memory_disk> disk_;

@@ -1,6 +1,6 @@
 #pragma once
 // One of several replicas of one slot as a pure step function: events in, actions out. No clock, thread, disk, socket
-// or random source in it; of the disk it only reads values that it gave away itself (slot_table::trim). Primary-backup
+// or random source in it; of the disk it only reads rows that it gave away itself (slot_table::trim). Primary-backup
 // with the configuration in an external register, in the shape of PacificA (Lin et al., MSR-TR-2008-25) and of Kafka's
 // in-sync replicas; the rules that keep it safe are those of rules.hpp.
 //
@@ -10,8 +10,8 @@
 // - Only committed operations are applied, published or read; every replica applies the same ones in the same order, so
 //   revisions survive a change of primary.
 // - Time comes from ticks alone, and each lets at most max_tick pass; it decides when to act, never what is true.
-// - A bug (a committed entry would be lost) throws std::logic_error; a value that was left to the engine and can't be
-//   read there throws value_lost. Whoever drives it takes it out then, as with disk_failed_event.
+// - A bug (a committed entry would be lost) throws std::logic_error; a row that was left to the engine and can't be
+//   read there throws rows_lost. Whoever drives it takes it out then, as with disk_failed_event.
 //
 // Files: replica.cpp (step, time, register), replica_primary.cpp, replica_catch_up.cpp, replica_backup.cpp,
 // replica_clients.cpp.
@@ -20,6 +20,7 @@
 #include "store/confirm_rounds.hpp"
 #include "store/due_heap.hpp"
 #include "store/few.hpp"
+#include "store/incoming_snapshot.hpp"
 #include "store/replica_events.hpp"
 #include "store/replica_log.hpp"
 #include "store/slot_table.hpp"
@@ -84,27 +85,32 @@ public:
     log_index missing = 0;
   };
   [[nodiscard]] std::vector<follower_progress> followers() const;
-  /// Lets go of values that the engine has until `keep` bytes of them are in memory (slot_table::trim).
+  /// For the engine, behind the changes of all apply_actions so far. REQUIRES: nothing was taken since settle().
+  void add_tallies(std::vector<mutation>& out) { table_.add_tallies(out); }
+  /// Lets go of rows that the engine has, towards `keep` bytes in memory; for each tick (slot_table::trim).
   void trim(std::size_t keep);
-  /// Values in memory, with those of a snapshot that is coming in.
-  [[nodiscard]] std::size_t value_bytes() const noexcept {
-    return table_.value_bytes() + (incoming_ ? incoming_->bytes : 0);
+  /// Of rows, with those of a snapshot that is coming in.
+  [[nodiscard]] std::size_t memory_bytes() const noexcept {
+    return table_.memory_bytes() + (incoming_ ? incoming_->state.memory_bytes() : 0);
   }
-  [[nodiscard]] bool is_receiving() const noexcept { return incoming_.has_value(); }
-  /// The committed state. Cost: O(entries).
-  [[nodiscard]] snapshot committed() const { return {applied_, table_.image()}; }
+  /// The committed state. Cost: O(rows in memory).
+  [[nodiscard]] checkpoint committed() const;
 
 private:
   using actions = std::vector<replica_action>;
   using duration = std::chrono::milliseconds;
 
   struct transfer {
-    std::shared_ptr<const snapshot> state;
-    /// Entries, and then leases, that went with the parts before this one, and with it.
-    std::size_t begin = 0, end = 0;
+    struct place {
+      std::size_t lease = 0;
+      checkpoint::cursor row{};
+    };
+    std::uint64_t number = 0;
+    checkpoint state;
+    /// Of the part that is under way.
+    place begin{}, end{};
     std::uint32_t part = 0;
-
-    [[nodiscard]] std::size_t size() const noexcept { return state->image.entries.size() + state->image.leases.size(); }
+    bool is_last = false;
   };
   /// Of a learner that lacks more than a few entries.
   struct lag {
@@ -150,11 +156,12 @@ private:
     duration deadline{};
     bool ending = false;
   };
-  struct incoming_snapshot {
-    log_position at;
+  struct reception {
+    std::uint64_t transfer = 0;
+    incoming_snapshot state;
+    /// The engine has the parts before it; this one is on its way there unless `stage` is 0.
     std::uint32_t next = 0;
-    slot_image image;
-    std::size_t bytes = 0;
+    std::uint64_t stage = 0;
     duration heard{};
   };
 
@@ -242,7 +249,9 @@ private:
   }
   void handle(const member&, stale_reply&) {}
   void acknowledge(bool rejected, log_index hint);
-  void install(incoming_snapshot& done);
+  void on(staged_event& event);
+  bool has_snapshot_already(log_position at);
+  void install(slot_image state);
 
   // replica_clients.cpp
   void on(batch_event& event);
@@ -330,7 +339,8 @@ private:
   std::uint64_t confirm_echo_ = 0;
   /// When the primary last asked it to take its place.
   std::optional<duration> asked_to_take_over_;
-  std::optional<incoming_snapshot> incoming_;
+  std::unique_ptr<reception> incoming_;
+  std::uint64_t stages_ = 0;
 
   // As primary.
   /// Kept for their memory.
@@ -343,6 +353,7 @@ private:
   duration confirms_since_{};
   std::map<lease_id, lease_time> lease_times_;
   due_heap<lease_id, duration> lease_dues_;
+  std::uint64_t transfers_ = 0;
   /// The last entry that erases lapsed rows.
   log_index sweep_ = 0;
   /// To whom its place goes. Until that has happened, or was in vain, it takes no writes: none is then under way when

@@ -128,52 +128,62 @@ void replica::acknowledge(bool rejected, log_index hint) {
           append_reply{match, rejected ? hint : checked_, rejected, confirm_echo_, watches_.watched(), epochs_->now()});
 }
 
+/// By what is committed here, or by an equal entry at its end, before which logs are equal. To install it would take
+/// back what follows in our log, which may be acknowledged (rule 1). The primary is told so.
+bool replica::has_snapshot_already(log_position at) {
+  const bool in_log = log_.epoch_at(at.index) == at.epoch && holds(rule::snapshot_keeps_log);
+  if (at.index > commit_ && !in_log)
+    return false;
+  checked_ = std::max(checked_, at.index);
+  commit_ = std::max(commit_, at.index);
+  apply_committed();
+  acknowledge(true, commit_);
+  return true;
+}
+
 void replica::handle(const member& from, snapshot_message& message) {
   if (role_ == replica_role::primary)
     return;
   leader_ = from;
   hear_of_leader();
-  // We have it all: by what is committed here, or by an equal entry at its end, before which logs are equal. To install
-  // it would take back what follows in our log, which may be acknowledged (rule 1).
-  const bool in_log = log_.epoch_at(message.at.index) == message.at.epoch && holds(rule::snapshot_keeps_log);
-  if (message.at.index <= commit_ || in_log) {
-    checked_ = std::max(checked_, message.at.index);
-    commit_ = std::max(commit_, message.at.index);
-    apply_committed();
-    return acknowledge(true, commit_);
-  }
-  if (!incoming_ || incoming_->at != message.at) {
+  const auto current = incoming_ ? incoming_->transfer : 0;
+  if (has_snapshot_already(message.at) || message.transfer == 0 || message.transfer < current)
+    return;
+  if (message.transfer > current) {
     if (message.part != 0) // the parts before it went with a restart, or with another snapshot
-      return send_to(from, snapshot_reply{message.at, 0});
-    incoming_ = incoming_snapshot{message.at, 0, {message.index, {}, {}, message.at}, 0};
+      return send_to(from, snapshot_reply{message.transfer, 0});
+    incoming_ = std::make_unique<reception>(reception{message.transfer, incoming_snapshot{message}});
   }
   incoming_->heard = time_;
-  if (message.part == incoming_->next) {
-    ++incoming_->next;
-    auto& image = incoming_->image;
-    for (const auto& row : message.entries)
-      incoming_->bytes += row.value.size();
-    std::move(message.entries.begin(), message.entries.end(), std::back_inserter(image.entries));
-    std::move(message.leases.begin(), message.leases.end(), std::back_inserter(image.leases));
-    if (message.last) {
-      auto done = std::move(*incoming_);
-      incoming_.reset();
-      install(done);
-    }
-  }
-  send_to(from, snapshot_reply{message.at, incoming_ ? incoming_->next : message.part + 1});
+  if (message.part != incoming_->next || incoming_->stage != 0)
+    return send_to(from, snapshot_reply{message.transfer, incoming_->next});
+  // It is answered when the engine has it: so no more comes than that can write.
+  incoming_->stage = ++stages_;
+  out_.emplace_back(stage_action{stages_, message.part == 0, message.last, incoming_->state.take(slot_, message)});
 }
 
-void replica::install(incoming_snapshot& done) {
-  auto state = std::make_shared<snapshot>(snapshot{done.at, std::move(done.image)});
-  log_.reset(done.at);
+void replica::on(staged_event& event) {
+  if (!incoming_ || incoming_->stage != event.stage || !leader_)
+    return;
+  incoming_->stage = 0;
+  const snapshot_reply reply{incoming_->transfer, ++incoming_->next};
+  if (event.rows != nullptr) {
+    const auto done = std::move(incoming_);
+    if (has_snapshot_already(done->state.at())) // entries came meanwhile
+      return;
+    install(std::move(done->state).finish(std::move(event.rows)));
+  }
+  send_to(*leader_, reply);
+}
+
+void replica::install(slot_image state) {
+  const auto at = state.at;
+  log_.reset(at);
   truncate_.reset();
   unwritten_ = {};
-  commit_ = checked_ = done.at.index;
-  applied_ = done.at;
-  auto image = state->image;
-  image.values = table_.values();
-  table_ = slot_table{std::move(image), options_.smallest_cold};
+  commit_ = checked_ = at.index;
+  applied_ = at;
+  table_ = slot_table{std::move(state)};
   for (auto& action : watches_.reset(table_))
     out_.emplace_back(std::move(action));
   // Nothing is durable until the whole snapshot is: what was on disk before goes with it.
@@ -181,8 +191,8 @@ void replica::install(incoming_snapshot& done) {
   for (auto& write : writes_)
     write.last = 0;
   const auto write = next_write_++;
-  writes_.push_back({write, done.at.index});
-  out_.emplace_back(install_action{write, std::move(state)});
+  writes_.push_back({write, at.index});
+  out_.emplace_back(install_action{write, at});
 }
 
 } // namespace glocal::store

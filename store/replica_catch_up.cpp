@@ -33,7 +33,8 @@ void replica::retain_log() {
   std::size_t most_bytes = 0;
   if (role_ == replica_role::primary && view_->view.members.size() < placement_.desired.size()) {
     needed = 0; // how much who is away has, nobody knows
-    most_bytes = std::min(table_.entry_count() * options_.absence_bytes_a_row, options_.catch_up_bytes);
+    most_bytes =
+        std::min((table_.entry_count() - table_.cold_count()) * options_.absence_bytes_a_row, options_.catch_up_bytes);
   }
   for (const auto& [who, to] : peers_)
     if (to.behind && to.behind->turn) {
@@ -55,7 +56,7 @@ void replica::catch_up(const member& who, peer& to, bool force) {
     force = true;
   }
   if (behind.turn && !behind.snapshot && to.next <= log_.base().index) {
-    behind.snapshot = transfer{std::make_shared<const snapshot>(committed())};
+    behind.snapshot = transfer{++transfers_, committed()};
     force = true;
   }
   if (behind.snapshot) {
@@ -87,22 +88,22 @@ void replica::note_progress(peer& of) {
 
 void replica::send_snapshot(const member& who, peer& to) {
   auto& sending = *to.behind->snapshot;
-  const auto& image = sending.state->image;
-  std::size_t bytes = 0;
-  sending.end = sending.begin;
-  snapshot_message part{sending.state->at, image.index, sending.part, false, {}, {}};
-  // Rows may be cold, and each of them a look at the disk, for which all slots of the shard wait. Which ones are must
-  // not matter: a receiver puts together what it got of two transfers of one state.
+  const auto& state = sending.state;
+  auto& end = sending.end = sending.begin;
+  snapshot_message part{state.at, state.index, sending.part, false, {}, {}, sending.number};
+  // Rows may be cold, and all slots of the shard wait while they are read.
   constexpr std::size_t most_rows = 1024;
-  const auto end = std::min(sending.size(), sending.begin + most_rows);
-  for (; sending.end < end && bytes < options_.message_bytes; ++sending.end) {
-    bytes += framing_bytes;
-    if (sending.end < image.entries.size())
-      bytes += payload_bytes(part.entries.emplace_back(image.row(sending.end)));
-    else
-      part.leases.push_back(image.leases[sending.end - image.entries.size()]);
-  }
-  part.last = sending.end == sending.size();
+  std::size_t bytes = 0;
+  const auto has_room = [&] {
+    return bytes < options_.message_bytes && part.leases.size() + part.entries.size() < most_rows;
+  };
+  for (; end.lease < state.leases.size() && has_room(); bytes += framing_bytes)
+    part.leases.push_back(state.leases[end.lease++]);
+  sending.is_last = part.last = has_room() && state.read(end.row, [&](const shared_entry& row) {
+    part.entries.push_back(row);
+    bytes += framing_bytes + payload_bytes(row);
+    return has_room();
+  });
   to.sent = time_;
   send_to(who, std::move(part));
 }
@@ -113,20 +114,20 @@ void replica::handle(const member& from, snapshot_reply& reply) {
     return;
   auto& to = known->second;
   hear_of(to);
-  if (!to.behind || !to.behind->snapshot || to.behind->snapshot->state->at != reply.at)
+  if (!to.behind || !to.behind->snapshot || to.behind->snapshot->number != reply.transfer)
     return;
   auto& sending = *to.behind->snapshot;
   if (reply.next == 0 && sending.part != 0) { // it has forgotten what it had
-    sending.begin = 0;
+    sending.begin = {};
     sending.part = 0;
     return send_snapshot(from, to);
   }
-  // It may have more than this transfer has sent: of one before it, of the same state.
+  // It may have more than was sent since the last beginning, when it was an old answer that asked for one.
   if (reply.next <= sending.part)
     return;
   to.progressed = time_;
-  if (sending.end == sending.size()) {
-    to.next = reply.at.index + 1;
+  if (sending.is_last) {
+    to.next = sending.state.at.index + 1;
     to.behind->snapshot.reset();
     to.probing = true;
     return replicate(from, to, true);

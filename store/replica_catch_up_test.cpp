@@ -60,7 +60,7 @@ TEST_CASE("a replica that restarts amid a snapshot gets it from its beginning") 
 }
 
 // Found by glocal-sim --scenario flapping --seeds 1927: the primary repeated its first part for ever.
-TEST_CASE("a snapshot that is begun anew goes on where the receiver is") {
+TEST_CASE("a snapshot that is begun anew comes to its end") {
   group subject{3, short_memory()};
   leave_c_behind(subject);
   subject.refuse_at_part = 2;
@@ -88,7 +88,7 @@ TEST_CASE("a snapshot that ends within the log takes back nothing of it") {
   };
   (void)subject.step(tick_event{timestamp{1ms}});
   (void)subject.step(register_read_event{register_value{2, {2, a, {a, c}}}});
-  const auto answer = answer_to(replica_message{slot_id{0}, a, c, 2, snapshot_message{{1, 3}, 0, 0, true, {}, {}}});
+  const auto answer = answer_to(replica_message{slot_id{0}, a, c, 2, snapshot_message{{1, 3}, 0, 0, true, {}, {}, 1}});
   REQUIRE(answer.has_value());
   CHECK(answer->checked == 3);
   CHECK(subject.commit_index() == 3);
@@ -149,6 +149,37 @@ TEST_CASE("a replica waits for its turn to catch up, and gives it back") {
     subject.run(3s);
   }
   CHECK(subject.turns->take());
+}
+
+TEST_CASE("a snapshot stays in memory as far as that has room, and is the same state either way") {
+  group subject{3, short_memory()};
+  leave_c_behind(subject);
+  (void)subject.ask("a", put("leased", "value", 7), {{7, 60s, {}}});
+  const auto room = GENERATE(std::size_t{1000}, std::size_t{100'000});
+  subject.silent = {};
+  subject.far = "c"; // a part a tick
+  auto& c = *subject.replicas.at("c");
+  for (int i = 0; i < 200 && subject.snapshots == 0; ++i) {
+    c.trim(room);
+    REQUIRE(c.memory_bytes() <= room);
+    subject.run(20ms);
+  }
+  REQUIRE(subject.snapshots == 1);
+  CHECK(c.table().entry_count() == 51);
+  CHECK(c.table().cold_count() == (room == 1000 ? 51 : 0));
+  CHECK(c.table().find_lease(7)->rows.size() == 1);
+  std::size_t found = 0;
+  c.table().scan(table::paths, "k", {}, [&](const shared_entry& row) { return (found += row.value() == "value") > 0; });
+  CHECK(found == 50);
+}
+
+TEST_CASE("no more of a snapshot comes than the engine has taken") {
+  group subject{3, short_memory()};
+  leave_c_behind(subject);
+  subject.slow = {"c"};
+  subject.silent = {};
+  subject.run(2s);
+  CHECK(subject.staged_parts == 1);
 }
 
 TEST_CASE("leases are spread over the parts of a snapshot, as rows are") {

@@ -124,6 +124,7 @@ struct fill_body {
     group.setRevision(body.index);
     group.setPart(body.part);
     group.setLast(body.last);
+    group.setTransfer(body.transfer);
     auto list = group.initEntries(static_cast<unsigned>(body.entries.size()));
     for (unsigned i = 0; i < list.size(); ++i)
       codec_parts::fill(list[i], body.entries[i]);
@@ -131,7 +132,7 @@ struct fill_body {
   }
   void operator()(const snapshot_reply& body) {
     auto group = out.initSnapshotReply();
-    fill(group.initAt(), body.at);
+    group.setTransfer(body.transfer);
     group.setNext(body.next);
   }
   void operator()(const join_message&) { out.setJoin(); }
@@ -198,10 +199,11 @@ decltype(replica_message::body) read_body(wire::ReplicaMessage::Reader in) {
     for (const auto row : list)
       out.entries.push_back(read_entry(row));
     out.leases = read_leases(group.getLeases());
+    out.transfer = group.getTransfer();
     return out;
   }
   case wire::ReplicaMessage::SNAPSHOT_REPLY:
-    return snapshot_reply{read_position(in.getSnapshotReply().getAt()), in.getSnapshotReply().getNext()};
+    return snapshot_reply{in.getSnapshotReply().getTransfer(), in.getSnapshotReply().getNext()};
   case wire::ReplicaMessage::JOIN: return join_message{};
   case wire::ReplicaMessage::TAKE_OVER: return take_over_message{};
   case wire::ReplicaMessage::STALE: return stale_reply{};

@@ -86,6 +86,8 @@ TEST_CASE("every message between replicas reads back as it was written") {
   CHECK(part.entries == std::vector<entry>{samples::row, samples::row});
   CHECK(part.leases == std::vector<lease_record>{{7, std::chrono::seconds{10}, 11, 5}});
   CHECK(part.last);
+  CHECK(part.transfer == 6);
+  CHECK(std::get<snapshot_reply>(unpack(pack(messages[4]))->body).transfer == 6);
 }
 
 TEST_CASE("a question about reads and its answer read back as they were written") {

@@ -47,8 +47,8 @@ struct replica_options {
   std::size_t retained_entries = 4096;
   /// ... and of these no more than so many bytes.
   std::size_t retained_bytes = std::size_t{512} << 10;
-  /// While a member is missing, so many bytes of them for each row of the slot: beyond that a snapshot costs little
-  /// more. It is a quarter of the memory that a row takes.
+  /// While a member is missing, so many bytes of them for each row that the slot has in memory: beyond that a snapshot
+  /// costs little more. It is a quarter of what a row takes.
   std::size_t absence_bytes_a_row = 64;
   /// ... and so many for one whose turn it is to catch up, which else would need the next snapshot after each.
   std::size_t catch_up_bytes = std::size_t{256} << 20;
@@ -56,8 +56,6 @@ struct replica_options {
   std::chrono::milliseconds stuck_after{30'000};
   /// Rows of a lease that has ended which go at once, and then with each tick.
   std::uint32_t swept_rows = 64;
-  /// Values under so many bytes stay in memory, whatever trim() is told.
-  std::size_t smallest_cold = smallest_cold_value;
 };
 
 /// What the disk held at start: the state at some position and the log after it.
@@ -79,6 +77,11 @@ struct revoke_lease_event {
 /// Every write and install up to `write` survives a loss of power.
 struct written_event {
   std::uint64_t write = 0;
+};
+/// The engine has taken a stage_action. After the last one of a snapshot, `rows` reads all of them.
+struct staged_event {
+  std::uint64_t stage = 0;
+  std::shared_ptr<const stored_rows> rows{};
 };
 /// The state up to `index`, which is revision `at`, survives a loss of power without the log (what apply_action said is
 /// in RocksDB and flushed).
@@ -107,8 +110,8 @@ struct placement_event {
 };
 using replica_event =
     std::variant<batch_event, scan_event, subscribe_event, unsubscribe_event, renew_leases_event, revoke_lease_event,
-                 tick_event, written_event, flushed_event, disk_failed_event, register_read_event, register_set_event,
-                 register_changed_event, placement_event, replica_message>;
+                 tick_event, written_event, staged_event, flushed_event, disk_failed_event, register_read_event,
+                 register_set_event, register_changed_event, placement_event, replica_message>;
 
 /// Cut the slot's log after `truncate_after` if given, then append `entries`. Answer written_event when it is durable.
 /// Writes of one slot happen in their order.
@@ -117,13 +120,21 @@ struct write_action {
   std::optional<log_index> truncate_after{};
   entry_list entries{};
 };
-/// Replace the slot's state by `state` and its log by nothing. First the state must be durable, then the mark in the
-/// log that drops what was there. Answer written_event.
+/// A part of a snapshot, for the engine to keep beside the slot's state (engine::stage). Answer staged_event; until
+/// then no other one of that snapshot comes.
+struct stage_action {
+  std::uint64_t stage = 0;
+  bool first = false, last = false;
+  slot_write write;
+};
+/// Replace the slot's state by the one that is staged, which is that of `at`, and its log by nothing. First the state
+/// must be durable, then the mark in the log that drops what was there. Answer written_event.
 struct install_action {
   std::uint64_t write = 0;
-  std::shared_ptr<const snapshot> state;
+  log_position at;
 };
-/// These changes are committed: apply them to the engine, without sync, together with the position.
+/// These changes are committed: apply them to the engine, without sync, together with the position. Where the engine
+/// takes them, it needs replica::add_tallies().
 struct apply_action {
   slot_write write;
   log_position at;
@@ -151,7 +162,7 @@ struct redirect_action {
   std::optional<node_name> primary{};
 };
 using replica_action =
-    std::variant<write_action, install_action, apply_action, release_action, send_action, confirm_action,
+    std::variant<write_action, stage_action, install_action, apply_action, release_action, send_action, confirm_action,
                  read_register_action, set_register_action, redirect_action, reply_action, scan_reply_action,
                  refuse_action, publish_action, lease_attached_action, lease_detached_action>;
 

@@ -1,6 +1,7 @@
 #pragma once
 // Replicas of one slot for tests.
 
+#include "store/memory_engine.hpp"
 #include "store/memory_register.hpp"
 #include "store/replica.hpp"
 
@@ -81,13 +82,15 @@ public:
   std::map<node_name, std::unique_ptr<replica>> replicas;
   std::map<node_name, std::shared_ptr<epoch_count>> epochs;
   std::shared_ptr<catch_up_turns> turns = std::make_shared<catch_up_turns>(1);
+  /// They have snapshots, and nothing else.
+  std::map<node_name, memory_engine> disks;
   memory_register config;
   request_id last_request = 0;
   std::map<request_id, std::vector<op_result>> results;
   std::map<request_id, store_error> refusals;
   std::map<request_id, std::optional<node_name>> redirects;
   std::vector<watch_record> records;
-  std::size_t snapshots = 0, messages = 0, most_leases_in_a_part = 0;
+  std::size_t snapshots = 0, staged_parts = 0, messages = 0, most_leases_in_a_part = 0;
   /// What is sent to this node arrives after the next tick.
   node_name far;
   /// Nodes do not answer for their replicas.
@@ -116,7 +119,18 @@ private:
       todo_.emplace_back([this, by, write] { feed(by, written_event{write}); });
   }
   void carry_out(const node_name& by, write_action& action) { written(by, action.write); }
+  void carry_out(const node_name& by, stage_action& action) {
+    ++staged_parts;
+    auto& disk = disks[by];
+    if (action.first)
+      (void)disk.begin_staging(0);
+    (void)disk.stage({&action.write, 1});
+    const staged_event done{action.stage, action.last ? disk.staged_rows(0) : nullptr};
+    if (std::find(slow.begin(), slow.end(), by) == slow.end())
+      todo_.emplace_back([this, by, done] { feed(by, done); });
+  }
   void carry_out(const node_name& by, install_action& action) {
+    (void)disks[by].adopt(0);
     ++snapshots;
     written(by, action.write);
   }

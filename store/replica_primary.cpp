@@ -147,8 +147,12 @@ void replica::tick_leases() {
     lease_times_.at(id).ending = true;
     propose(end_lease_command{id, table_.find_lease(id)->version, options_.swept_rows});
   }
-  if (table_.has_lapsed_rows() && commit_ >= sweep_)
-    sweep_ = propose(batch_command{table_.sweep(options_.swept_rows), {}});
+  if (!table_.has_lapsed_rows() || commit_ < sweep_)
+    return;
+  // One that is cold costs twice as much.
+  const auto most = table_.cold_count() > 0 ? (options_.swept_rows + 1) / 2 : options_.swept_rows;
+  if (auto erases = table_.sweep(most); !erases.empty())
+    sweep_ = propose(batch_command{std::move(erases), {}});
 }
 
 // --- the view ---

@@ -55,7 +55,7 @@ struct set_outcome {
 /// What a row or a lease needs in a message besides key and value, and a message besides all it carries; at most.
 inline constexpr std::size_t framing_bytes = 64;
 
-/// Everything a replica knows up to `at`.
+/// The state up to `at`, as a replica starts from it.
 struct snapshot {
   log_position at;
   slot_image image;
@@ -83,7 +83,8 @@ struct append_reply {
   /// Of its node, while it was in this epoch (confirm_rounds.hpp).
   std::uint64_t epochs = 0;
 };
-/// Primary → learner or backup too far behind: one part of a snapshot, in order of `part`.
+/// Primary → learner or backup too far behind: one part of a snapshot, in order of `part`. All leases come before the
+/// first entry.
 struct snapshot_message {
   log_position at;
   revision index = 0;
@@ -91,10 +92,12 @@ struct snapshot_message {
   bool last = false;
   std::vector<entry> entries;
   std::vector<lease_record> leases;
+  /// From 1 on, and growing within an epoch. Two transfers of one state need not have their rows in the same order.
+  std::uint64_t transfer = 0;
 };
-/// Parts below `next` of the snapshot `at` have arrived. 0: none is held, begin again.
+/// Parts below `next` of a transfer have arrived. 0: none is held, begin again.
 struct snapshot_reply {
-  log_position at;
+  std::uint64_t transfer = 0;
   std::uint32_t next = 0;
 };
 /// A replica that is no member asks the primary to be made one.

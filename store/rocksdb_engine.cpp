@@ -4,8 +4,11 @@
 #include "base/log.hpp"
 #include "store/engine_rows.hpp"
 #include "store/rocksdb_engine_file.hpp"
+#include "store/rocksdb_engine_rows.hpp"
+#include "store/row_census.hpp"
 
 #include <rocksdb/cache.h>
+#include <rocksdb/compaction_filter.h>
 #include <rocksdb/db.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/options.h>
@@ -13,11 +16,15 @@
 #include <rocksdb/write_batch.h>
 
 #include <algorithm>
+#include <array>
+#include <atomic>
 #include <chrono>
 #include <cstdio>
 #include <cstring>
+#include <iterator>
 #include <string>
 #include <string_view>
+#include <thread>
 #include <vector>
 
 namespace glocal::store {
@@ -27,29 +34,33 @@ namespace {
 //   0xff "format"                      → u32 format, u16 slot count, cluster name, u64 incarnation
 //   0xff "log"                         → (empty) a log was begun beside this directory
 //   0xff "life", slot u16              → u64 how many replicas of the slot have left; from format 3 on
+//   0xff "moved", slot u16             → (empty) its state is at its other place; from format 5 on
 //   slot u16, ...                      → engine_rows.hpp
-/// 3 has lives, 4 rows that have lapsed. A directory of an older format gets this one when it is opened.
-constexpr std::uint32_t format_version = 4, oldest_format = 2;
+/// 3 has lives, 4 rows that have lapsed, 5 links, tallies and second places. A directory of an older format gets this
+/// one when it is opened.
+constexpr std::uint32_t format_version = 5, first_with_tallies = 5, oldest_format = 2;
 const std::string format_key = "\xff"
                                "format";
 const std::string log_key = "\xff"
                             "log";
 const std::string life_prefix = "\xff"
                                 "life";
-/// Slots are below limits::slots, so no slot's key starts with the 0xff of format_key.
-static_assert(limits::slots <= 0xff00);
+const std::string moved_prefix = "\xff"
+                                 "moved";
+/// No slot's key starts with the 0xff of format_key.
+static_assert(other_place(limits::slots) < 0xff00);
 
 /// Most of the state lives in the memory of the slots; the cache serves start-up, scans and what memory does not hold.
 constexpr std::size_t least_cache_bytes = std::size_t{8} << 20;
-/// The index of a file takes a row for each; with the usual 4 KiB that of a terabyte would not fit memory.
-constexpr std::size_t block_bytes = std::size_t{16} << 10;
+/// A cold row costs the reading and unpacking of one.
+constexpr std::size_t block_bytes = std::size_t{4} << 10;
 /// So that a lookup reads one file, not one of each level and all that wait to be merged.
 constexpr int filter_bits_per_key = 10;
 /// More than is applied between two flushes, so that they are the only ones.
 constexpr std::size_t write_buffer_bytes = std::size_t{64} << 20;
 /// So many changes at once go to RocksDB as a file (rocksdb_engine_file.hpp).
 constexpr std::size_t changes_of_a_file = 4096;
-/// Nobody reads while the store runs, so files may wait to be merged: half as much is written again.
+/// Nobody reads while the state fits memory, so files may wait to be merged: half as much is written again.
 constexpr int files_to_merge = 8;
 
 /// RocksDB's complaints, in the node's log. With a file of its own on a disk that is full, it aborts the process (7.8).
@@ -66,6 +77,32 @@ public:
   }
 };
 
+/// Who waits for an answer gets the processor of a merge within some 30 us. With a low priority instead, nothing was
+/// merged while all processors were busy, and each file more slowed all lookups.
+class yielding_merges final : public rocksdb::CompactionFilterFactory {
+public:
+  [[nodiscard]] const char* Name() const override { return "yielding_merges"; }
+  std::unique_ptr<rocksdb::CompactionFilter>
+  CreateCompactionFilter(const rocksdb::CompactionFilter::Context&) override {
+    return std::make_unique<keeps_all>();
+  }
+
+private:
+  class keeps_all final : public rocksdb::CompactionFilter {
+  public:
+    [[nodiscard]] const char* Name() const override { return "keeps_all"; }
+    bool Filter(int, const rocksdb::Slice&, const rocksdb::Slice&, std::string*, bool*) const override {
+      constexpr std::size_t records_between_pauses = 64;
+      if (++records_ % records_between_pauses == 0)
+        std::this_thread::yield();
+      return false;
+    }
+
+  private:
+    mutable std::size_t records_ = 0;
+  };
+};
+
 std::string identity_text(const engine_identity& identity, std::uint64_t incarnation) {
   std::string out;
   append_be(out, format_version);
@@ -79,66 +116,69 @@ std::string_view view(const rocksdb::Slice& slice) {
   return {slice.data(), slice.size()};
 }
 
-std::string advice(const rocksdb::Status& status) {
-  if (status.IsCorruption())
-    return "; a file of it is damaged: remove what this node has on disk, and it gets its slots from the others";
-  if (status.IsNoSpace())
-    return "; make room on its file system and restart the node";
-  if (status.IsIOError())
-    return "; its disk or file system is broken: replace it and restart the node, which then gets its slots from the "
-           "others";
-  return {};
-}
-
-/// Where it is of one moment only, that is kept by RocksDB as long as this lives.
-class rocksdb_values final : public value_reader {
-public:
-  rocksdb_values(std::shared_ptr<rocksdb::DB> db, slot_id slot, const rocksdb::Snapshot* moment)
-      : db_{std::move(db)}, slot_{slot}, moment_{moment} {}
-  rocksdb_values(const rocksdb_values&) = delete;
-  rocksdb_values& operator=(const rocksdb_values&) = delete;
-  ~rocksdb_values() override {
-    if (moment_ != nullptr)
-      db_->ReleaseSnapshot(moment_);
-  }
-
-  std::string read(const entry& row) const override {
-    rocksdb::ReadOptions options;
-    options.snapshot = moment_;
-    rocksdb::PinnableSlice found;
-    const auto status = db_->Get(options, db_->DefaultColumnFamily(), entry_key(slot_, row.table, row.key), &found);
-    if (!status.ok() && !status.IsNotFound())
-      throw value_lost{"Can't read the store's directory " + db_->GetName() + ": " + status.ToString() +
-                       advice(status)};
-    if (status.IsNotFound() || found.size() < entry_header_bytes || read_be<std::uint64_t>(view(found)) != row.version)
-      throw value_lost{"The store's directory " + db_->GetName() + " does not have version " +
-                       std::to_string(row.version) + " of a row of slot " + std::to_string(slot_) +
-                       "; remove what this node has on disk, and it gets its slots from the others"};
-    return std::string{view(found).substr(entry_header_bytes)};
-  }
-  std::shared_ptr<const value_reader> frozen() const override {
-    return std::make_shared<rocksdb_values>(db_, slot_, db_->GetSnapshot());
-  }
-
-private:
-  const std::shared_ptr<rocksdb::DB> db_;
-  const slot_id slot_;
-  const rocksdb::Snapshot* const moment_;
-};
-
 class rocksdb_engine final : public engine {
 public:
   rocksdb_engine(std::shared_ptr<rocksdb::DB> db, std::string directory, std::uint64_t incarnation)
       : db_{std::move(db)}, directory_{std::move(directory)}, incarnation_{incarnation} {}
 
+  /// Before anything else. Snapshots that were under way when the node ended go.
+  expected<void, engine_failure> find_places(slot_id slot_count) {
+    const auto status = scan_records(*db_, moved_prefix, moved_prefix, [&](std::string_view key, std::string_view) {
+      if (key.remove_prefix(moved_prefix.size()); key.size() == 2 && read_be<slot_id>(key) < is_moved_.size())
+        is_moved_[read_be<slot_id>(key)] = true;
+      return true;
+    });
+    if (!status.ok())
+      return unexpected{failure("can't read", status)};
+    for (slot_id slot = 0; slot < slot_count; ++slot)
+      if (auto cleared = begin_staging(slot); !cleared)
+        return cleared;
+    return {};
+  }
+
+  /// Of a directory of an older format. Leased rows are written once more, which makes their links. It may be cut off
+  /// anywhere, and done again.
+  expected<void, engine_failure> add_links_and_tallies(slot_id slot) try {
+    constexpr std::size_t most_bytes = std::size_t{32} << 20;
+    const auto image = load_cold(slot);
+    if (!image)
+      return unexpected{image.error()};
+    row_census census;
+    slot_write again{slot, image->index, {}, image->at};
+    std::size_t bytes = 0;
+    expected<void, engine_failure> done;
+    const auto write_again = [&] {
+      if (done && !again.mutations.empty())
+        done = engine::apply({&again, 1});
+      again.mutations.clear();
+      bytes = 0;
+    };
+    for (const auto in : all_tables)
+      image->stored->scan(in, {}, {}, [&](const shared_entry& row) {
+        census.count(row, image->leases);
+        if (row.lease() != 0) {
+          again.mutations.emplace_back(put_entry{row});
+          bytes += memory_bytes(row);
+        }
+        if (bytes >= most_bytes)
+          write_again();
+        return done.has_value();
+      });
+    std::ranges::copy(census.tallies(), std::back_inserter(again.mutations));
+    write_again();
+    return done;
+  } catch (const rows_lost& lost) {
+    return unexpected{engine_failure{lost.what()}};
+  }
+
   expected<void, engine_failure> write(std::span<const slot_write> writes, bool sync) override {
     rocksdb::WriteOptions options;
     options.sync = sync;
-    return write(writes, options, false);
+    return write(writes, options, [this](slot_id slot) { return place_of(slot); });
   }
 
   expected<void, engine_failure> apply(std::span<const slot_write> writes, const pause& between) override {
-    return apply(writes, between, false);
+    return apply(writes, between, [this](slot_id slot) { return place_of(slot); });
   }
 
   expected<void, engine_failure> flush() override {
@@ -147,15 +187,34 @@ public:
     return {};
   }
 
-  expected<void, engine_failure> replace(slot_id slot, const slot_image& image) override {
-    slot_write all{slot, image.index, {}, image.at};
-    all.mutations.reserve(image.entries.size() + image.leases.size());
-    for (const auto& row : image.entries)
-      all.mutations.emplace_back(put_entry{row});
-    for (const auto& lease : image.leases)
-      all.mutations.emplace_back(put_lease{lease});
+  expected<void, engine_failure> erase(slot_id slot) override {
+    const auto cleared = begin_staging(slot);
+    return cleared ? clear(place_of(slot)) : cleared;
+  }
+
+  expected<void, engine_failure> begin_staging(slot_id slot) override { return clear(other_place(place_of(slot))); }
+
+  expected<void, engine_failure> stage(std::span<const slot_write> writes) override {
     return apply(
-        {&all, 1}, [](double) {}, true);
+        writes, [](double) {}, [this](slot_id slot) { return other_place(place_of(slot)); });
+  }
+
+  std::shared_ptr<const stored_rows> staged_rows(slot_id slot) override {
+    return make_stored_rows(db_, other_place(place_of(slot)));
+  }
+
+  expected<void, engine_failure> adopt(slot_id slot) override {
+    std::string key = moved_prefix;
+    append_be(key, slot);
+    rocksdb::WriteBatch move;
+    if (is_moved_[slot])
+      move.Delete(key);
+    else
+      move.Put(key, {});
+    auto done = clear(place_of(slot), std::move(move));
+    if (done)
+      is_moved_[slot] = !is_moved_[slot];
+    return done;
   }
 
   std::uint64_t incarnation() const override { return incarnation_; }
@@ -203,42 +262,24 @@ public:
     return {};
   }
 
-  std::shared_ptr<const value_reader> values(slot_id slot) override {
-    return std::make_shared<rocksdb_values>(db_, slot, nullptr);
-  }
+  std::shared_ptr<const stored_rows> rows(slot_id slot) override { return make_stored_rows(db_, place_of(slot)); }
 
-  expected<slot_image, engine_failure> load(slot_id slot, std::size_t& value_bytes) override {
+  expected<slot_image, engine_failure> load_cold(slot_id slot) override {
     slot_image image;
-    image.values = values(slot);
-    rocksdb::ReadOptions options;
-    options.total_order_seek = true;
-    const std::unique_ptr<rocksdb::Iterator> at{db_->NewIterator(options)};
-    const auto prefix = record_key(slot, record_type::index).substr(0, 2);
-    for (at->Seek(prefix); at->Valid() && at->key().starts_with(prefix); at->Next())
-      if (!read(view(at->key()), view(at->value()), image, value_bytes))
+    image.stored = rows(slot);
+    for (const auto type : {record_type::index, record_type::lease, record_type::tally}) {
+      const auto prefix = record_key(place_of(slot), type);
+      bool is_sound = true;
+      const auto status = scan_records(*db_, prefix, prefix, [&](std::string_view key, std::string_view value) {
+        return is_sound = read(type, key.substr(prefix.size()), value, image);
+      });
+      if (!status.ok())
+        return unexpected{failure("can't read", status)};
+      if (!is_sound)
         return unexpected{engine_failure{"The store's directory " + directory_ + " holds a damaged record in slot " +
-                                         std::to_string(slot) +
-                                         ". Restore it from a copy, or remove it to start empty."}};
-    if (!at->status().ok())
-      return unexpected{failure("can't read", at->status())};
-    return image;
-  }
-
-  expected<std::vector<entry>, engine_failure> scan(slot_id slot, table from, std::string_view prefix,
-                                                    std::string_view after, std::size_t limit) override {
-    const auto wanted = entry_key(slot, from, prefix);
-    const auto start = after.empty() ? wanted : entry_key(slot, from, after);
-    const std::unique_ptr<rocksdb::Iterator> at{db_->NewIterator({})};
-    std::vector<entry> out;
-    for (at->Seek(start); at->Valid() && at->key().starts_with(wanted) && out.size() < limit; at->Next()) {
-      if (!after.empty() && view(at->key()) == start)
-        continue;
-      if (auto row = read_entry(view(at->key()), view(at->value())))
-        out.push_back(std::move(*row));
+                                         std::to_string(slot) + std::string{advice_to_wipe}}};
     }
-    if (!at->status().ok())
-      return unexpected{failure("can't read", at->status())};
-    return out;
+    return image;
   }
 
 private:
@@ -249,15 +290,32 @@ private:
     return options;
   }
 
-  /// @param replaces whether all that their slots held before goes.
-  expected<void, engine_failure> apply(std::span<const slot_write> writes, const pause& between, bool replaces) {
+  using placing = std::function<slot_id(slot_id)>;
+
+  [[nodiscard]] slot_id place_of(slot_id slot) const noexcept { return is_moved_[slot] ? other_place(slot) : slot; }
+
+  /// Atomically with `more`. What is empty is left alone: each range that was erased slows all reads for a while.
+  expected<void, engine_failure> clear(slot_id place, rocksdb::WriteBatch more = rocksdb::WriteBatch{}) {
+    const auto begin = record_key(place, record_type::index);
+    std::string position; // each write leaves one
+    auto status = db_->Get({}, begin, &position);
+    if (status.ok())
+      more.DeleteRange(begin, record_key(static_cast<slot_id>(place + 1), record_type::index));
+    else if (!status.IsNotFound())
+      return unexpected{failure("can't read", status)};
+    if (more.Count() > 0 && !(status = db_->Write(without_log(), &more)).ok())
+      return unexpected{failure("can't write", status)};
+    return {};
+  }
+
+  expected<void, engine_failure> apply(std::span<const slot_write> writes, const pause& between, const placing& place) {
     std::size_t changes = 0;
     for (const auto& each : writes)
       changes += each.mutations.size();
     if (changes < changes_of_a_file)
-      return write(writes, without_log(), replaces);
+      return write(writes, without_log(), place);
     const auto path = directory_ + "/next.rows";
-    auto status = write_sorted_file(*db_, path, writes, between, replaces);
+    auto status = write_sorted_file(*db_, path, writes, place, between);
     rocksdb::IngestExternalFileOptions how;
     how.move_files = true;
     how.write_global_seqno = false;
@@ -269,58 +327,56 @@ private:
   }
 
   expected<void, engine_failure> write(std::span<const slot_write> writes, const rocksdb::WriteOptions& options,
-                                       bool replaces) {
+                                       const placing& place) {
     rocksdb::WriteBatch all;
     std::string key, value;
+    const auto add = [&](bool is_there) {
+      if (is_there)
+        all.Put(key, value);
+      else
+        all.Delete(key);
+      key.clear();
+      value.clear();
+    };
     for (const auto& write : writes) {
-      if (replaces)
-        all.DeleteRange(record_key(write.slot, record_type::index),
-                        record_key(static_cast<slot_id>(write.slot + 1), record_type::index));
-      for (const auto& change : write.mutations)
-        add(all, write.slot, change, key, value);
-      all.Put(record_key(write.slot, record_type::index), position_text(write.index, write.at));
+      const write_change to{place(write.slot), key, value};
+      for (const auto& change : write.mutations) {
+        add(std::visit(to, change));
+        if (const auto* row = leased_row(change))
+          add(to.link(*row));
+      }
+      all.Put(record_key(to.slot, record_type::index), position_text(write.index, write.at));
     }
     if (const auto status = db_->Write(options, &all); !status.ok())
       return unexpected{failure("can't write", status)};
     return {};
   }
 
-  /// `key` and `value` are lent for their memory.
-  static void add(rocksdb::WriteBatch& out, slot_id slot, const mutation& change, std::string& key,
-                  std::string& value) {
-    key.clear();
-    value.clear();
-    if (std::visit(write_change{slot, key, value}, change))
-      out.Put(key, value);
-    else
-      out.Delete(key);
-  }
-
-  static bool read(std::string_view key, std::string_view value, slot_image& image, std::size_t& value_bytes) {
-    if (key.size() < 3)
-      return false;
-    switch (static_cast<record_type>(key[2])) {
+  /// @param key without place and type.
+  static bool read(record_type type, std::string_view key, std::string_view value, slot_image& image) {
+    switch (type) {
     case record_type::index:
-      if (key.size() != 3 || value.size() != 24)
+      if (!key.empty() || value.size() != 24)
         return false;
       image.index = read_be<std::uint64_t>(value);
       image.at = {read_be<std::uint64_t>(value.substr(8)), read_be<std::uint64_t>(value.substr(16))};
       return true;
     case record_type::lease:
-      if (key.size() != 11 || (value.size() != 16 && value.size() != 24))
+      if (key.size() != 8 || (value.size() != 16 && value.size() != 24))
         return false;
-      image.leases.push_back({read_be<std::uint64_t>(key.substr(3)),
+      image.leases.push_back({read_be<std::uint64_t>(key),
                               std::chrono::milliseconds{static_cast<std::int64_t>(read_be<std::uint64_t>(value))},
                               read_be<std::uint64_t>(value.substr(8)),
                               value.size() > 16 ? read_be<std::uint64_t>(value.substr(16)) : 0});
       return true;
-    case record_type::entry: {
-      auto row = read_entry(key, value);
-      if (!row || row->table < table::catalogue || row->table > last_table)
+    case record_type::tally:
+      if (key.size() != 9 || !is_table(static_cast<table>(key[8])) || value.size() != 16)
         return false;
-      image.add(std::move(*row), value_bytes);
+      image.cold.push_back({read_be<lease_id>(key), static_cast<table>(key[8]), read_be<std::uint64_t>(value),
+                            read_be<std::uint64_t>(value.substr(8))});
       return true;
-    }
+    case record_type::entry:
+    case record_type::link: break;
     }
     return false;
   }
@@ -332,6 +388,8 @@ private:
   std::shared_ptr<rocksdb::DB> db_;
   std::string directory_;
   std::uint64_t incarnation_;
+  /// By slot. rows() reads it, on any thread.
+  std::array<std::atomic<bool>, limits::slots> is_moved_{};
 };
 
 /// Not every file system can be written to past the kernel's cache.
@@ -365,14 +423,14 @@ rocksdb::Options make_options(const std::filesystem::path& directory, std::size_
   options.writable_file_max_buffer_size = std::size_t{32} << 10;
   options.bytes_per_sync = std::size_t{256} << 10;
   options.use_direct_io_for_flush_and_compaction = takes_direct_writes(*options.env, directory);
-  // Merging has time; who waits for an answer has not.
-  options.env->LowerThreadPoolCPUPriority(rocksdb::Env::Priority::LOW, rocksdb::CpuPriority::kLow);
+  options.compaction_filter_factory = std::make_shared<yielding_merges>();
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = rocksdb::NewLRUCache(std::max(cache_bytes, least_cache_bytes));
   table.block_size = block_bytes;
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(filter_bits_per_key, false));
-  // Within the cache, so that it bounds what all of this takes.
-  table.cache_index_and_filter_blocks = true;
+  // Indexes and filters in blocks, which the cache bounds: of a file itself only a list of these stays in memory.
+  table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+  table.partition_filters = true;
   table.cache_index_and_filter_blocks_with_high_priority = true;
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   return options;
@@ -418,7 +476,7 @@ open_rocksdb(const std::filesystem::path& directory, const engine_identity& iden
     return unexpected{engine_failure{"Can't open the store's directory " + directory.string() + ": " +
                                      status.ToString() +
                                      (status.IsIOError() ? " Is another process using it?" : advice(status))}};
-  std::unique_ptr<rocksdb::DB> db{raw};
+  const std::shared_ptr<rocksdb::DB> db{raw};
 
   auto incarnation = static_cast<std::uint64_t>(
       std::chrono::duration_cast<std::chrono::microseconds>(std::chrono::system_clock::now().time_since_epoch())
@@ -433,6 +491,17 @@ open_rocksdb(const std::filesystem::path& directory, const engine_identity& iden
     return unexpected{engine_failure{"Can't read the store's directory " + directory.string() + ": " +
                                      lookup.ToString() + advice(lookup)}};
   }
+  auto out = std::make_unique<rocksdb_engine>(db, directory.string(), incarnation);
+  if (const auto placed = out->find_places(identity.slot_count); !placed)
+    return unexpected{placed.error()};
+  if (lookup.ok() && read_be<std::uint32_t>(found) < first_with_tallies) {
+    spdlog::info("{} gets format {}: all its rows are read once", directory.string(), format_version);
+    expected<void, engine_failure> done;
+    for (slot_id slot = 0; slot < identity.slot_count && done; ++slot)
+      done = out->add_links_and_tallies(slot);
+    if (!done || !(done = out->flush()))
+      return unexpected{done.error()};
+  }
   if (const auto wanted = identity_text(identity, incarnation); wanted != found) {
     rocksdb::WriteOptions synced;
     synced.sync = true;
@@ -440,7 +509,7 @@ open_rocksdb(const std::filesystem::path& directory, const engine_identity& iden
       return unexpected{
           engine_failure{"Can't write to the store's directory " + directory.string() + ": " + written.ToString()}};
   }
-  return std::unique_ptr<engine>{std::make_unique<rocksdb_engine>(std::move(db), directory.string(), incarnation)};
+  return std::unique_ptr<engine>{std::move(out)};
 }
 
 } // namespace glocal::store

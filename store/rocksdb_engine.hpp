@@ -1,6 +1,6 @@
 #pragma once
-// The engine on RocksDB: one column family, keys grouped by slot (docs/formats.md). The only code that includes RocksDB
-// is its .cpp.
+// The engine on RocksDB: one column family, keys grouped by slot (docs/formats.md). Only files of this name include
+// RocksDB.
 
 #include "store/engine.hpp"
 
@@ -10,7 +10,7 @@ namespace glocal::store {
 
 /// Opens `directory` or makes it. Refuses, with a message for the operator, a directory of another cluster, with
 /// another slot count, of a newer format, or one that another process has open.
-/// @param cache_bytes for blocks of its files, with their indexes; useful where memory does not hold all values.
+/// @param cache_bytes for blocks of its files, with their indexes; useful where memory does not hold all rows.
 [[nodiscard]] expected<std::unique_ptr<engine>, engine_failure>
 open_rocksdb(const std::filesystem::path& directory, const engine_identity& identity, std::size_t cache_bytes = 0);
 

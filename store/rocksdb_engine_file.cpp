@@ -5,9 +5,11 @@
 
 #include <rocksdb/db.h>
 #include <rocksdb/sst_file_writer.h>
+#include <rocksdb/table.h>
 
 #include <algorithm>
 #include <cstring>
+#include <map>
 #include <vector>
 
 namespace glocal::store {
@@ -20,28 +22,34 @@ rocksdb::EnvOptions file_options(const rocksdb::DB& db) {
   return out;
 }
 
+/// Each lookup asks a file that has keys of all slots, until it is merged. Its filter is one piece, which stays in
+/// memory, and is asked sooner than one in blocks.
+rocksdb::Options table_options(const rocksdb::DB& db, std::span<const slot_write> writes) {
+  auto out = db.GetOptions();
+  if (std::ranges::all_of(writes, [&](const auto& each) { return each.slot == writes.front().slot; }))
+    return out; // a snapshot's may never be merged
+  auto table = *out.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>();
+  table.index_type = rocksdb::BlockBasedTableOptions::kBinarySearch;
+  table.partition_filters = false;
+  out.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+  return out;
+}
+
 class sorted_file {
 public:
-  sorted_file(rocksdb::DB& db, std::string path, const engine::pause& between)
-      : path_{std::move(path)}, between_{between}, out_{file_options(db), db.GetOptions()} {}
+  sorted_file(rocksdb::DB& db, const rocksdb::Options& options, std::string path, const engine::pause& between)
+      : path_{std::move(path)}, between_{between}, out_{file_options(db), options} {}
 
-  [[nodiscard]] rocksdb::Status write(std::span<const slot_write> writes, bool replaces) {
-    std::vector<const slot_write*> by_slot;
-    by_slot.reserve(writes.size());
+  [[nodiscard]] rocksdb::Status write(std::span<const slot_write> writes,
+                                      const std::function<slot_id(slot_id)>& place_of) {
+    std::map<slot_id, std::vector<const slot_write*>> by_place;
     for (const auto& each : writes) {
-      by_slot.push_back(&each);
+      by_place[place_of(each.slot)].push_back(&each);
       all_steps_ += 3 * each.mutations.size();
     }
-    std::ranges::stable_sort(by_slot, {}, &slot_write::slot);
     auto status = out_.Open(path_);
-    for (auto begin = by_slot.begin(); begin != by_slot.end() && status.ok();) {
-      const auto end = std::ranges::upper_bound(begin, by_slot.end(), (*begin)->slot, {}, &slot_write::slot);
-      status = write_slot({begin, end});
-      if (const auto slot = (*begin)->slot; replaces && status.ok()) // of older files only
-        status = out_.DeleteRange(record_key(slot, record_type::index),
-                                  record_key(static_cast<slot_id>(slot + 1), record_type::index));
-      begin = end;
-    }
+    for (auto its = by_place.begin(); its != by_place.end() && status.ok(); ++its)
+      status = write_slot(its->first, its->second);
     return status.ok() ? out_.Finish() : status;
   }
 
@@ -56,6 +64,7 @@ private:
   struct change {
     std::size_t key = 0, key_size = 0, value = 0, value_size = 0;
     bool is_there = false;
+    bool ends_link = false;
   };
   struct place {
     /// Of the key, what is being sorted by.
@@ -63,25 +72,30 @@ private:
     std::size_t change = 0;
   };
 
-  rocksdb::Status write_slot(std::span<const slot_write* const> writes) {
+  rocksdb::Status write_slot(slot_id slot, std::span<const slot_write* const> writes) {
     keys_.clear();
     values_.clear();
     changes_.clear();
     order_.clear();
-    const auto slot = writes.front()->slot;
+    const auto begun = steps_;
     for (const auto* write : writes) {
       const std::span all{write->mutations};
       for (std::size_t i = 0; i < all.size(); i += sent_for_together)
         gather(slot, all.subspan(i, std::min(sent_for_together, all.size() - i)));
     }
-    sorted_at_ = steps_ + order_.size();
+    const auto count = steps_ - begun;
+    sorted_at_ = steps_ + count;
     sort(order_, 0);
     steps_ = sorted_at_;
     auto status =
         out_.Put(record_key(slot, record_type::index), position_text(writes.back()->index, writes.back()->at));
     for (std::size_t i = 0; i < order_.size() && status.ok(); ++i) {
-      step();
+      if (steps_ - sorted_at_ < (i + 1) * count / order_.size()) // links are no steps of their own
+        step();
       if (i > 0 && order_[i].change == order_[i - 1].change)
+        continue;
+      // A link is made once: of one that came and went, as that of each status does, no file has anything.
+      if (changes_[order_[i].change].ends_link && i + 1 < order_.size() && order_[i + 1].change == order_[i].change)
         continue;
       const auto& later = changes_[order_[std::min(i + written_ahead, order_.size() - 1)].change];
       prefetch_piece(values_.data() + later.value, later.value_size);
@@ -101,12 +115,20 @@ private:
       if (const auto* put = std::get_if<put_entry>(&each))
         put->entry.send_for_all();
     for (const auto& each : some) {
-      const auto key = keys_.size(), value = values_.size();
-      const bool is_there = std::visit(write_change{slot, keys_, values_}, each);
-      order_.push_back({0, changes_.size()});
-      changes_.push_back({key, keys_.size() - key, value, values_.size() - value, is_there});
+      const write_change to{slot, keys_, values_};
+      add([&] { return std::visit(to, each); }).ends_link = std::holds_alternative<erase_link>(each);
+      if (const auto* row = leased_row(each))
+        add([&] { return to.link(*row); });
       step();
     }
+  }
+
+  template <class Write>
+  change& add(const Write& write) {
+    const auto key = keys_.size(), value = values_.size();
+    const bool is_there = write();
+    order_.push_back({0, changes_.size()});
+    return changes_.emplace_back(change{key, keys_.size() - key, value, values_.size() - value, is_there});
   }
 
   /// By key, seven bytes at a time; all places of one key become its last change, which counts. Keys of flows agree in
@@ -173,8 +195,8 @@ private:
 } // namespace
 
 rocksdb::Status write_sorted_file(rocksdb::DB& db, const std::string& path, std::span<const slot_write> writes,
-                                  const engine::pause& between, bool replaces) {
-  return sorted_file{db, path, between}.write(writes, replaces);
+                                  const std::function<slot_id(slot_id)>& place_of, const engine::pause& between) {
+  return sorted_file{db, table_options(db, writes), path, between}.write(writes, place_of);
 }
 
 } // namespace glocal::store

@@ -8,6 +8,7 @@
 
 #include <rocksdb/status.h>
 
+#include <functional>
 #include <span>
 #include <string>
 
@@ -17,10 +18,10 @@ class DB;
 
 namespace glocal::store {
 
-/// @param path where it goes. @param between called now and then.
-/// @param replaces whether all that their slots held before goes.
+/// @param path where it goes. @param place_of a slot. @param between called now and then.
 [[nodiscard]] rocksdb::Status write_sorted_file(rocksdb::DB& db, const std::string& path,
-                                                std::span<const slot_write> writes, const engine::pause& between,
-                                                bool replaces);
+                                                std::span<const slot_write> writes,
+                                                const std::function<slot_id(slot_id)>& place_of,
+                                                const engine::pause& between);
 
 } // namespace glocal::store

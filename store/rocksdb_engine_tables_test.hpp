@@ -1,6 +1,8 @@
 #pragma once
 // What is on the disk of an engine, for tests that damage it.
 
+#include "store/engine_rows.hpp"
+
 #include <rocksdb/db.h>
 
 #include <cstdint>
@@ -29,6 +31,22 @@ struct table_file {
     if (file.size > largest.bytes)
       largest = {file.db_path + file.name, file.size};
   return largest;
+}
+
+/// Takes from a directory what format 5 has added. REQUIRES: no slot was replaced. @return whether that was done.
+[[nodiscard]] inline bool make_format_4(const std::filesystem::path& directory) {
+  rocksdb::DB* raw = nullptr;
+  if (!rocksdb::DB::Open({}, directory.string(), &raw).ok())
+    return false;
+  const std::unique_ptr<rocksdb::DB> db{raw};
+  rocksdb::WriteBatch changes;
+  const std::unique_ptr<rocksdb::Iterator> at{db->NewIterator({})};
+  for (at->SeekToFirst(); at->Valid(); at->Next())
+    if (at->key().ToStringView().substr(1) == "format")
+      changes.Put(at->key(), at->value().ToString().replace(3, 1, "\4"));
+    else if (at->key()[0] != '\xff' && static_cast<record_type>(at->key()[2]) > record_type::entry)
+      changes.Delete(at->key());
+  return db->Write({}, &changes).ok();
 }
 
 } // namespace glocal::store

@@ -6,13 +6,10 @@
 #include <utility>
 
 namespace glocal::store {
-namespace {
 
-std::uint32_t hash_of(std::string_view key) noexcept {
+std::uint32_t row_index::hash_of(std::string_view key) noexcept {
   return static_cast<std::uint32_t>(hash_text(key, private_hash_seed()));
 }
-
-} // namespace
 
 const row_index::row* row_index::find(std::string_view key) const {
   return places_.find(hash_of(key), [&](const row* candidate) { return candidate->now.key() == key; });

@@ -17,6 +17,7 @@
 #include <array>
 #include <cstdint>
 #include <memory>
+#include <ranges>
 #include <set>
 #include <span>
 #include <string_view>
@@ -33,15 +34,16 @@ public:
     /// Where it is among the rows of its lease: its owner's business.
     mutable std::uint32_t lease_place = 0;
     /// Where it is in fresh_, or `in_order`.
-    mutable std::uint32_t fresh_place : 30 = 0;
-    /// `now` is without its value, which the engine has: its owner's business, and so is whether it was used lately.
-    mutable bool is_cold : 1 = false, is_used : 1 = false;
+    mutable std::uint32_t fresh_place : 31 = 0;
+    /// It was read lately: its owner's business.
+    mutable bool is_used : 1 = false;
   };
 
   row_index() = default;
   row_index(row_index&&) = default; // rows keep their addresses; those of a copy would not
   row_index& operator=(row_index&&) = default;
 
+  [[nodiscard]] static std::uint32_t hash_of(std::string_view key) noexcept;
   [[nodiscard]] const row* find(std::string_view key) const;
   /// Adds what find(key) begins with.
   void look_ahead(std::string_view key, lines_ahead& lines) const noexcept;
@@ -56,16 +58,11 @@ public:
   void erase(const row& gone);
   [[nodiscard]] std::size_t size() const noexcept { return places_.size(); }
 
-  /// Calls `visit(const row&) → bool` for the rows with `prefix` and a key > `after` (all when empty), in
-  /// order, until it says false. Cost: O(log rows) and the rows visited, after O(log rows) for each that is new since
-  /// the last time.
-  template <class Visit>
-  void scan(std::string_view prefix, std::string_view after, Visit&& visit) const {
+  /// Pointers to the rows from key `from` on, in order, until one comes or goes. Cost: O(log rows), and as much for
+  /// each that is new since the last time.
+  [[nodiscard]] auto ascending(std::string_view from) const {
     sort_fresh();
-    auto at = after.empty() || after < prefix ? order_.lower_bound(prefix) : order_.upper_bound(after);
-    for (; at != order_.end() && key_of(*at).starts_with(prefix); ++at)
-      if (!visit(**at))
-        return;
+    return std::ranges::subrange{order_.lower_bound(from), order_.end()};
   }
   /// All rows, in no order.
   template <class Visit>
@@ -74,8 +71,8 @@ public:
       if (const auto& row = at(i); row.now)
         visit(row);
   }
-  /// Calls `visit(const row&) → bool` for rows in no order until it says false or has seen all. The next time it goes
-  /// on where it was.
+  /// Calls `visit(const row&) → bool` for rows in no order until it says false or has seen all; it may erase the one
+  /// it is given. The next time it goes on where it was.
   template <class Visit>
   void sweep(Visit&& visit) {
     for (std::size_t seen = 0; seen < ever_used_; ++seen) {
@@ -86,7 +83,7 @@ public:
   }
 
 private:
-  static constexpr std::uint32_t in_order = (std::uint32_t{1} << 30) - 1;
+  static constexpr std::uint32_t in_order = (std::uint32_t{1} << 31) - 1;
 
   using chunk = std::array<row, 32>;
 

@@ -61,8 +61,10 @@ enum class rule : std::uint8_t {
   leaves_last,
   /// 11. A primary that passes its place on stays a member.
   passes_on_and_stays,
-  /// 12. A value leaves memory when the engine has it, not before.
+  /// 12. A row leaves memory when the engine has it, not before.
   trims_what_is_flushed,
+  /// 12. That a row was erased is kept in memory until the engine has that, too.
+  erased_stays_hidden,
 };
 
 #ifdef GLOCAL_BREAKABLE_RULES

@@ -1,75 +1,66 @@
 #include "store/slot_table.hpp"
 
+#include "store/rules.hpp"
+
 #include <algorithm>
 #include <utility>
 
 namespace glocal::store {
 
-void slot_image::add(entry row, std::size_t& value_bytes) {
-  if (row.value.size() <= value_bytes || row.value.size() < smallest_cold_value) {
-    value_bytes -= std::min(value_bytes, row.value.size());
-  } else {
-    row.value = {};
-    cold.push_back(static_cast<std::uint32_t>(entries.size()));
-  }
-  entries.emplace_back(std::move(row));
+namespace {
+
+/// It was read: others leave memory before it does.
+const shared_entry& used(const row_index::row& row) noexcept {
+  if (!row.is_used) // else its line would be written to with each read
+    row.is_used = true;
+  return row.now;
 }
 
-entry slot_image::row(std::size_t place) const {
-  entry out = entries[place];
-  if (std::ranges::binary_search(cold, place))
-    out.value = values->read(out);
-  return out;
+void unlink(const shared_entry& former, slot_table::changes& out) {
+  if (former.lease() != 0)
+    out.mutations.emplace_back(erase_link{{former.lease(), former.table(), former.version()}});
 }
 
-bool slot_image::has_lapsed(const shared_entry& row) const noexcept {
-  const auto its = std::ranges::lower_bound(leases, row.lease(), {}, &lease_record::id);
-  return its != leases.end() && its->id == row.lease() && row.version() <= its->lapsed;
-}
+} // namespace
 
-void slot_image::warm() {
-  for (const auto place : cold)
-    entries[place] = row(place);
-  cold.clear();
-  values.reset();
-}
-
-slot_table::slot_table(slot_image image, std::size_t smallest_cold)
-    : index_{image.index}, smallest_cold_{smallest_cold}, values_{std::move(image.values)} {
+slot_table::slot_table(slot_image image)
+    : index_{image.index}, flushed_{image.index}, stored_{std::move(image.stored)} {
   for (const auto& lease : image.leases) {
     if (lease.ttl.count() != 0)
       leases_[lease.id] = {lease.ttl, lease.version, {}};
     if (lease.lapsed != 0)
       ended_[lease.id].at = lease.lapsed;
   }
-  auto cold = image.cold.begin();
-  for (std::size_t place = 0; place < image.entries.size(); ++place) {
-    auto& entry = image.entries[place];
-    auto& table_rows = rows_of(entry.table());
-    const auto& row = table_rows.insert(std::move(entry));
-    if (cold != image.cold.end() && *cold == place) {
-      row.is_cold = true;
-      ++cold;
-    } else {
-      value_bytes_ += counted(row.now);
-    }
+  for (auto& entry : image.entries) {
+    const auto& row = insert(std::move(entry));
     // An entry whose lease record is missing would never go; it can't come from our own writes, which are atomic.
-    if (has_lapsed(row))
-      ended_[row.now.lease()].rows.add(row);
-    else if (const auto held = leases_.find(row.now.lease()); held != leases_.end())
-      held->second.rows.add(row);
+    if (auto* leased = leased_with(row))
+      leased->add(row);
   }
-  cold_count_ = image.cold.size();
+  for (const auto& each : image.cold) {
+    if (each.lease == 0) {
+      cold_count_ += rows_of(each.table).cold = each.rows;
+      rows_of(each.table).erased = std::make_unique<erased_keys>();
+      spilling_ |= set_of(each.table);
+    }
+    if (const auto held = leases_.find(each.lease); held != leases_.end())
+      held->second.rows.of_table[each.table].cold = each.rows;
+    if (const auto ended = ended_.find(each.lease); ended != ended_.end())
+      ended->second.rows.of_table[each.table].cold = each.lapsed;
+  }
+  arrived_ = 0;
 }
 
 row_result slot_table::apply(const operation_view& op, std::span<const lease_record> grants, std::uint64_t stamp,
                              changes& out, bool is_told) {
-  const auto* row = rows_of(op.table).find(op.key);
-  if (row != nullptr && has_lapsed(*row))
+  const auto* row = op.what == operation_view::kind::erase && op.expected ? find_lapsed(op) : nullptr;
+  if (row == nullptr)
+    row = find(op.table, op.key);
+  if (row != nullptr && has_lapsed(row->now))
     remove(*std::exchange(row, nullptr), out);
   const auto conflict = [&] {
     ++counters_.conflicts;
-    return row_result{op_code::conflict, row != nullptr && is_told ? warm(*row) : shared_entry{}};
+    return row_result{op_code::conflict, row != nullptr && is_told ? used(*row) : shared_entry{}};
   };
   const auto written = [&] {
     auto [code, now] = write(op, row, grants, stamp, out);
@@ -78,7 +69,7 @@ row_result slot_table::apply(const operation_view& op, std::span<const lease_rec
   switch (op.what) {
   case operation_view::kind::get:
     ++counters_.gets;
-    return row != nullptr ? row_result{op_code::ok, warm(*row)} : row_result{op_code::not_found};
+    return row != nullptr ? row_result{op_code::ok, used(*row)} : row_result{op_code::not_found};
   case operation_view::kind::put: ++counters_.puts; return written();
   case operation_view::kind::put_if_absent: ++counters_.puts_if_absent; return row == nullptr ? written() : conflict();
   case operation_view::kind::compare_and_set:
@@ -98,24 +89,26 @@ row_result slot_table::apply(const operation_view& op, std::span<const lease_rec
 slot_table::written slot_table::write(const operation_view& op, const row_index::row* row,
                                       std::span<const lease_record> grants, std::uint64_t stamp, changes& out) {
   // An unchanged refresh is no change: it costs no revision, no disk and wakes no watcher.
-  if (row != nullptr && row->now.lease() == op.lease && warm(*row).value() == op.value)
+  if (row != nullptr && row->now.lease() == op.lease && row->now.value() == op.value)
     return {op_code::ok, row->now};
   const bool moves = row == nullptr || row->now.lease() != op.lease;
   held_lease* lease = nullptr;
   if (op.lease != 0 && moves && (lease = hold(op.lease, grants, stamp, out)) == nullptr)
     return {op_code::no_such_lease, {}};
-  if (row != nullptr && moves)
-    detach(*row, out);
-  shared_entry now{op.table, op.key, op.value, ++index_, op.lease};
-  value_bytes_ += counted(now);
   if (row != nullptr) {
-    forget_value(*row);
-    row->now = now;
+    if (moves)
+      detach(*row, out);
+    unlink(row->now, out);
+  }
+  shared_entry now{op.table, op.key, op.value, ++index_, op.lease};
+  if (row != nullptr) {
+    replace(*row, now);
   } else {
-    row = &rows_of(op.table).insert(now);
+    row = &insert(now);
+    recounted_tables_ |= set_of(op.table);
   }
   if (lease != nullptr)
-    lease->rows.add(*row);
+    attach(*row, *lease);
   out.durable |= !is_volatile(op.table);
   out.mutations.emplace_back(put_entry{now});
   out.records.push_back({now});
@@ -126,8 +119,13 @@ void slot_table::remove(const row_index::row& gone, changes& out) {
   const auto from = gone.now.table();
   shared_entry last{from, gone.now.key(), {}, ++index_, 0};
   detach(gone, out);
-  forget_value(gone);
-  rows_of(from).erase(gone);
+  unlink(gone.now, out);
+  erase(gone);
+  recounted_tables_ |= set_of(from);
+  if (auto& rows = rows_of(from); rows.erased == nullptr)
+    rows.forgotten = index_;
+  else if (holds(rule::erased_stays_hidden))
+    rows.erased->add(last);
   out.durable |= !is_volatile(from);
   out.mutations.emplace_back(erase_entry{from, std::string{last.key()}});
   out.records.push_back({std::move(last), true});
@@ -137,23 +135,22 @@ scan_reply_action slot_table::scan(const scan_event& event) {
   ++counters_.scans;
   scan_reply_action reply{event.request, {}, false};
   std::size_t size = 0;
-  rows_of(event.from).scan(event.prefix, event.after, [&](const row_index::row& found) {
-    if (has_lapsed(found))
+  scan(event.from, event.prefix, event.after, [&](const shared_entry& row) {
+    if (has_lapsed(row))
       return true;
-    auto row = whole(found);
     size += payload_bytes(row);
     // At least one entry, so that a page always moves on.
     reply.more = reply.entries.size() >= event.limit || (size > event.max_bytes && !reply.entries.empty());
     if (!reply.more)
-      reply.entries.push_back(std::move(row));
+      reply.entries.push_back(row);
     return !reply.more;
   });
   return reply;
 }
 
 row_result slot_table::read(table in, std::string_view key) {
-  const auto* row = rows_of(in).find(key);
-  return row != nullptr && !has_lapsed(*row) ? row_result{op_code::ok, warm(*row)} : row_result{op_code::not_found};
+  const auto* row = find(in, key);
+  return row != nullptr && !has_lapsed(row->now) ? row_result{op_code::ok, used(*row)} : row_result{op_code::not_found};
 }
 
 std::vector<row_result> slot_table::read(std::span<const operation_view> gets) {
@@ -165,7 +162,7 @@ std::vector<row_result> slot_table::read(std::span<const operation_view> gets) {
     std::size_t count = 0;
     for (; count < std::min(keys.size(), gets.size()) && gets[count].table == in; ++count)
       keys[count] = gets[count].key;
-    rows_of(in).send_for({keys.data(), count});
+    rows_of(in).memory.send_for({keys.data(), count});
     for (std::size_t i = 0; i < count; ++i)
       out.push_back(read(in, keys[i]));
     gets = gets.subspan(count);
@@ -173,93 +170,37 @@ std::vector<row_result> slot_table::read(std::span<const operation_view> gets) {
   return out;
 }
 
-entry slot_table::whole(const row_index::row& of) const {
-  entry out = of.now;
-  if (of.is_cold)
-    out.value = values_->read(out);
-  return out;
-}
-
-const shared_entry& slot_table::warm(const row_index::row& of) {
-  if (!of.is_used) // else its line would be written to with each read
-    of.is_used = true;
-  if (of.is_cold) {
-    shared_entry read = whole(of);
-    forget_value(of);
-    value_bytes_ += counted(read);
-    of.now = std::move(read);
-  }
-  return of.now;
-}
-
-void slot_table::cool(const row_index::row& of) {
-  const auto& row = of.now;
-  shared_entry bare{row.table(), row.key(), {}, row.version(), row.lease()};
-  forget_value(of);
-  of.now = std::move(bare);
-  of.is_cold = true;
-  ++cold_count_;
-}
-
-void slot_table::forget_value(const row_index::row& of) {
-  if (of.is_cold)
-    --cold_count_;
-  else
-    value_bytes_ -= counted(of.now);
-  of.is_cold = false;
-}
-
-void slot_table::trim(revision flushed, std::size_t keep) {
-  if (values_ == nullptr)
+void slot_table::scan(table in, std::string_view prefix, std::string_view after,
+                      const std::function<bool(const shared_entry&)>& visit) const {
+  const auto from = after.empty() || after < prefix ? std::string{prefix} : key_after(after);
+  if (!from.starts_with(prefix))
     return;
-  // Twice around: what was used since the last time is let go of in the second round.
-  for (std::size_t i = 0; i < 2 * tables_.size() && value_bytes_ > keep; ++i) {
-    trimmed_ = (trimmed_ + 1) % tables_.size();
-    tables_[trimmed_].sweep([&](const row_index::row& row) {
-      if (row.is_cold || row.now.version() > flushed || !may_be_cold(row.now))
-        return true;
-      if (row.is_used)
-        row.is_used = false;
-      else
-        cool(row);
-      return value_bytes_ > keep;
+  auto left = rows_of(in).memory.ascending(from);
+  bool goes_on = true;
+  const auto visit_memory = [&](const auto& is_due) {
+    for (; goes_on && !left.empty() && is_due(left.front()->now.key()); left.advance(1))
+      goes_on = visit(left.front()->now);
+  };
+  if (rows_of(in).cold > 0)
+    stored_->scan(in, prefix, from, [&](const shared_entry& row) {
+      visit_memory([&](std::string_view key) { return key <= row.key(); });
+      return goes_on = goes_on && (is_outdated(in, row.key()) || visit(row));
     });
-  }
+  visit_memory([&](std::string_view key) { return key.starts_with(prefix); });
 }
 
 std::size_t slot_table::entry_count() const noexcept {
-  std::size_t total = 0;
+  std::size_t total = cold_count_;
   for (const auto& rows : tables_)
-    total += rows.size();
+    total += rows.memory.size();
   return total;
 }
 
 table_set slot_table::tables_beyond(std::size_t rows) const noexcept {
   table_set out = 0;
   for (const auto each : all_tables)
-    if (tables_[static_cast<std::size_t>(each)].size() > rows)
+    if (rows_of(each).memory.size() + rows_of(each).cold > rows)
       out |= set_of(each);
-  return out;
-}
-
-slot_image slot_table::image() const {
-  slot_image out{index_, {}, {}};
-  out.entries.reserve(entry_count());
-  out.cold.reserve(cold_count_);
-  for (const auto& rows : tables_)
-    rows.for_each([&](const row_index::row& row) {
-      if (row.is_cold)
-        out.cold.push_back(static_cast<std::uint32_t>(out.entries.size()));
-      out.entries.push_back(row.now);
-    });
-  if (!out.cold.empty())
-    out.values = values_->frozen();
-  for (const auto& [id, held] : leases_)
-    out.leases.push_back(record_of(id));
-  for (const auto& [id, ended] : ended_)
-    if (!leases_.contains(id))
-      out.leases.push_back(record_of(id));
-  std::ranges::sort(out.leases, {}, &lease_record::id);
   return out;
 }
 

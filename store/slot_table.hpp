@@ -4,22 +4,27 @@
 // Deterministic: the same operations in the same order give the same state, results and records on every replica. No
 // clock: when a lease runs out is its caller's business (slot_state, replica); here it only ends.
 //
-// Rows are in memory, with their keys, versions and leases. The values of some may be cold: only the engine has them
-// (trim). That changes what an operation costs, and nothing else.
+// Rows may be *cold*: only the engine has them (trim). That changes what an operation costs, and nothing else. A table
+// without cold rows never asks the engine; any other does for each key that memory knows nothing of.
 //
 // A lease ends in one step, however much hangs on it: many rows only *lapse*. No operation finds these any more, and
 // each is erased, for disks and watchers, by the next one that is applied to its key (sweep). To erase 8 million at
 // once stopped a store for 23 s.
 //
-// Invariants: `index` is the number of changes ever made; a lease is held exactly while an entry hangs on it; of a row
-// that is cold the engine has the value of just its version.
+// Invariants: `index` is the number of changes ever made; a lease is held exactly while an entry hangs on it; a key
+// that is neither in memory nor among those erased is in the engine as it is here, whether there or not.
+//
+// Files: slot_table.cpp (operations), slot_table_leases.cpp, slot_table_memory.cpp (what is cold).
 
+#include "store/checkpoint.hpp"
+#include "store/erased_keys.hpp"
 #include "store/few.hpp"
 #include "store/row_index.hpp"
 #include "store/slot_events.hpp"
 #include "store/table_set.hpp"
 
 #include <array>
+#include <functional>
 #include <map>
 #include <span>
 #include <string_view>
@@ -46,12 +51,23 @@ public:
     /// Some change is of a table whose writes must be durable before anybody is told.
     bool durable = false;
   };
-  /// What hangs on a lease; each row knows its place.
+  /// What hangs on a lease.
   struct leased_rows {
-    few_map<table, std::vector<const row_index::row*>> of_table;
+    struct in_table {
+      /// Each knows its place.
+      std::vector<const row_index::row*> rows{};
+      std::size_t cold = 0;
+      /// Of lapsed ones: the version from which sweep() goes on.
+      revision swept = 0;
+      /// It is in recounted_.
+      bool is_recounted = false;
 
-    void add(const row_index::row& row);
-    void remove(const row_index::row& row);
+      void add(const row_index::row& row);
+      void remove(const row_index::row& row);
+      [[nodiscard]] std::size_t size() const noexcept { return rows.size() + cold; }
+    };
+    few_map<table, in_table> of_table;
+
     [[nodiscard]] std::size_t size() const noexcept;
   };
   struct held_lease {
@@ -61,9 +77,10 @@ public:
     leased_rows rows;
   };
 
-  /// Reads what is cold with `image.values`. Where that is null, everything stays in memory.
-  /// @param smallest_cold values under so many bytes always do.
-  explicit slot_table(slot_image image, std::size_t smallest_cold = smallest_cold_value);
+  /// Reads what is cold from `image.stored`. Where that is null, everything stays in memory.
+  explicit slot_table(slot_image image);
+
+  // All that looks for rows throws rows_lost when cold ones can't be read; the table is good for nothing then.
 
   /// Does `op`. A lease it names must be held or among `grants`, which also renew it; `stamp` becomes the version of
   /// leases that are attached or renewed. Counts into counters().
@@ -75,7 +92,7 @@ public:
   }
   /// Adds what apply(op) begins with. @param is_first of several, which share the rest.
   void look_ahead(const operation_view& op, bool is_first, lines_ahead& lines) const noexcept {
-    const auto& rows = tables_[static_cast<std::size_t>(op.table)];
+    const auto& rows = rows_of(op.table).memory;
     rows.look_ahead(op.key, lines);
     if (is_first)
       rows.expect_insert(lines);
@@ -85,33 +102,29 @@ public:
   /// Erases what hangs on it; in tables where that is more than `at_once` rows, they lapse. False when it is not held.
   bool end_lease(lease_id lease, changes& out, std::uint32_t at_once = all_at_once);
   /// Operations that erase up to `most` lapsed rows, and nothing else whenever they are applied.
-  [[nodiscard]] batch sweep(std::size_t most) const;
+  [[nodiscard]] batch sweep(std::size_t most);
   [[nodiscard]] bool has_lapsed_rows() const noexcept { return !ended_.empty(); }
   [[nodiscard]] std::size_t lapsed_count() const noexcept;
 
-  // All that gives a value throws value_lost when it is cold and can't be read.
-
   [[nodiscard]] scan_reply_action scan(const scan_event& event);
-  /// As a get says it: ok or not_found. A cold value is in memory then.
+  /// As a get says it: ok or not_found. A cold row is in memory then.
   [[nodiscard]] row_result read(table in, std::string_view key);
   /// The same for the table and key of each of `gets`, whose memory is waited for together.
   [[nodiscard]] std::vector<row_result> read(std::span<const operation_view> gets);
-  /// Calls `visit(entry) → bool` for the entries with `prefix` and a key > `after` (all when empty), in order,
-  /// until it says false. Also for lapsed ones: it is the state that changes go on from.
-  template <class Visit>
-  void scan(table in, std::string_view prefix, std::string_view after, Visit&& visit) const {
-    tables_[static_cast<std::size_t>(in)].scan(prefix, after,
-                                               [&](const row_index::row& row) { return visit(whole(row)); });
-  }
+  /// Calls `visit` for the entries with `prefix` and a key > `after` (all when empty), in order, until it says false.
+  /// Also for lapsed ones: it is the state that changes go on from. What is cold stays so.
+  void scan(table in, std::string_view prefix, std::string_view after,
+            const std::function<bool(const shared_entry&)>& visit) const;
 
-  /// Lets go of values, until at most `keep` bytes of them are in memory: first of rows that nobody read since the last
-  /// time, and only of those that have not changed since revision `flushed`, which the engine has. Cost: O(rows) when
-  /// there is nothing to let go of, else some 200 ns for each.
+  /// Appends the tallies that have changed since the last time. The engine needs them with the last of the changes
+  /// that it applies at once, and not with each.
+  void add_tallies(std::vector<mutation>& out);
+  /// Lets go of rows while more than `keep` bytes of them are in memory: of the largest table, first of those that
+  /// nobody read lately, and only of those that have not changed since revision `flushed`, which the engine has.
+  /// To be called again and again: it looks at a few hundred rows, and at some more for each that came meanwhile.
   void trim(revision flushed, std::size_t keep);
-  /// Of values in memory that trim could let go of.
-  [[nodiscard]] std::size_t value_bytes() const noexcept { return value_bytes_; }
+  [[nodiscard]] std::size_t memory_bytes() const noexcept { return memory_bytes_; }
   [[nodiscard]] std::size_t cold_count() const noexcept { return cold_count_; }
-  [[nodiscard]] const std::shared_ptr<const value_reader>& values() const noexcept { return values_; }
 
   [[nodiscard]] const std::map<lease_id, held_lease>& leases() const noexcept { return leases_; }
   [[nodiscard]] const held_lease* find_lease(lease_id id) const;
@@ -121,11 +134,18 @@ public:
   [[nodiscard]] table_set tables_beyond(std::size_t rows) const noexcept;
   [[nodiscard]] const store_counters& counters() const noexcept { return counters_; }
   void count_expiry() noexcept { ++counters_.leases_expired; }
-  /// Everything as it is now, and as it will be read later where it is cold; shares the rows. Cost: O(entries), some 20
-  /// ns each.
-  [[nodiscard]] slot_image image() const;
+  /// Everything as it is now. Cost: O(rows in memory), some 20 ns each.
+  [[nodiscard]] checkpoint make_checkpoint() const;
 
 private:
+  struct table_rows {
+    row_index memory;
+    std::size_t cold = 0, memory_bytes = 0;
+    /// Null until rows are to leave memory: a table that fits pays for none of it.
+    std::unique_ptr<erased_keys> erased;
+    /// Up to here rows were erased and nothing was kept of it.
+    revision forgotten = 0;
+  };
   struct ended_lease {
     /// Later rows are of the lease that was granted again.
     revision at = 0;
@@ -139,38 +159,64 @@ private:
   written write(const operation_view& op, const row_index::row* row, std::span<const lease_record> grants,
                 std::uint64_t stamp, changes& out);
   void remove(const row_index::row& gone, changes& out);
-  [[nodiscard]] bool may_be_cold(const shared_entry& row) const noexcept {
-    return row.value().size() >= smallest_cold_;
+
+  // slot_table_memory.cpp
+  /// Wherever it is; it is in memory then.
+  [[nodiscard]] const row_index::row* find(table in, std::string_view key) {
+    const auto& rows = rows_of(in);
+    const auto* row = rows.memory.find(key);
+    return row != nullptr || rows.cold == 0 ? row : find_cold(in, key);
   }
-  [[nodiscard]] std::size_t counted(const shared_entry& row) const noexcept {
-    return may_be_cold(row) ? row.value().size() : 0;
-  }
-  /// With its value, which stays where it is.
-  [[nodiscard]] entry whole(const row_index::row& of) const;
-  /// With its value, which is in memory from now on.
-  [[nodiscard]] const shared_entry& warm(const row_index::row& of);
-  void cool(const row_index::row& of);
-  /// Its value is about to be another one.
-  void forget_value(const row_index::row& of);
+  [[nodiscard]] const row_index::row* find_cold(table in, std::string_view key);
+  /// What the engine has of the key counts for nothing.
+  [[nodiscard]] bool is_outdated(table in, std::string_view key) const;
+  const row_index::row& insert(shared_entry added);
+  void replace(const row_index::row& row, shared_entry now);
+  void erase(const row_index::row& gone);
+  /// Of one that was cold.
+  const row_index::row& warm(shared_entry stored);
+  void cool(const row_index::row& row);
+  void trim(table_rows& rows, std::size_t keep, std::size_t& looks);
+
+  // slot_table_leases.cpp
   /// None when it is neither held nor granted.
   held_lease* hold(lease_id lease, std::span<const lease_record> grants, std::uint64_t stamp, changes& out);
   [[nodiscard]] lease_record record_of(lease_id id) const;
   /// It has changed, or is gone.
   void note_lease(lease_id id, changes& out) const;
-  [[nodiscard]] bool has_lapsed(const row_index::row& row) const noexcept {
-    const auto ended = ended_.find(row.now.lease());
-    return ended != ended_.end() && row.now.version() <= ended->second.at;
+  [[nodiscard]] bool has_lapsed(const shared_entry& row) const noexcept {
+    const auto ended = ended_.find(row.lease());
+    return ended != ended_.end() && row.version() <= ended->second.at;
   }
+  /// Those that it is one of; null without a lease.
+  [[nodiscard]] leased_rows::in_table* leased_with(const row_index::row& row);
+  void attach(const row_index::row& row, held_lease& to);
   void detach(const row_index::row& row, changes& out);
-  row_index& rows_of(table in) { return tables_[static_cast<std::size_t>(in)]; }
+  void recount(lease_id lease, table in, leased_rows::in_table& rows);
+  void warm_all(lease_id lease, table in, const leased_rows::in_table& rows);
+  /// The cold row that an erase names by its version, if it has lapsed: without its value, which was not read.
+  [[nodiscard]] const row_index::row* find_lapsed(const operation_view& erase);
+  /// Of a lease that has ended.
+  [[nodiscard]] bool leads_to(const lease_link& link, std::string_view key);
+
+  [[nodiscard]] table_rows& rows_of(table in) noexcept { return tables_[static_cast<std::size_t>(in)]; }
+  [[nodiscard]] const table_rows& rows_of(table in) const noexcept { return tables_[static_cast<std::size_t>(in)]; }
 
   revision index_;
-  std::size_t value_bytes_ = 0, cold_count_ = 0;
-  std::size_t smallest_cold_;
-  /// Of tables_, where trim goes on.
-  std::size_t trimmed_ = 0;
-  std::shared_ptr<const value_reader> values_;
-  std::array<row_index, std::size(all_tables) + 1> tables_;
+  /// The engine has all changes up to here.
+  revision flushed_;
+  std::size_t memory_bytes_ = 0, cold_count_ = 0;
+  /// Rows that came into memory, or changed there, since the last trim.
+  std::size_t arrived_ = 0;
+  /// Those that keep what was erased.
+  table_set spilling_ = 0;
+  /// Whose tallies the engine does not have.
+  table_set recounted_tables_ = 0;
+  std::vector<std::pair<lease_id, table>> recounted_;
+  std::shared_ptr<const stored_rows> stored_;
+  /// Ascending, with their keys: what the next erases of a sweep will name. The engine had them at this `flushed_`.
+  std::vector<std::pair<lease_link, std::string>> links_ahead_;
+  std::array<table_rows, std::size(all_tables) + 1> tables_;
   std::map<lease_id, held_lease> leases_;
   /// As long as some of their rows are left.
   std::map<lease_id, ended_lease> ended_;

@@ -34,6 +34,46 @@ std::size_t leases_of(const model& rows) {
   return out.size();
 }
 
+constexpr std::size_t everything = ~std::size_t{0};
+
+/// A table with an engine behind it, which gets its changes when the test says so.
+struct table_on_disk {
+  /// The engine has them, and the table does not know yet.
+  void apply() {
+    subject.add_tallies(work.mutations);
+    const slot_write write{0, applied = subject.index(), std::exchange(work, {}).mutations};
+    REQUIRE(engine.apply({&write, 1}));
+  }
+  void flush(std::size_t keep) {
+    apply();
+    subject.trim(applied, keep);
+  }
+  void restart(std::size_t room) {
+    apply();
+    subject = slot_table{*engine.load(0, room)};
+  }
+  row_result run(const operation& op) { return subject.apply(op, {{{lease_of(op), 5s}}}, 1, work); }
+
+  std::shared_ptr<memory_disk> disk = std::make_shared<memory_disk>();
+  memory_engine engine{disk};
+  slot_table subject{*engine.load(0)};
+  slot_table::changes work;
+  revision applied = 0;
+};
+
+/// In steps of three rows.
+model rows_of(const checkpoint& state) {
+  model out;
+  checkpoint::cursor next;
+  const auto take = [&](const shared_entry& row) {
+    REQUIRE(out.emplace(std::pair{row.table(), std::string{row.key()}}, row).second);
+    return out.size() % 3 != 0;
+  };
+  while (!state.read(next, take)) {
+  }
+  return out;
+}
+
 } // namespace
 
 TEST_CASE("a slot's table does what a sorted map does, through any operations") {
@@ -51,13 +91,9 @@ TEST_CASE("a slot's table does what a sorted map does, through any operations") 
   const auto any_table = [&] { return roll(2) == 0 ? table::flows : table::paths; };
 
   // What the table may leave to the disk comes there late, and is then let go of now and then.
-  memory_engine disk;
-  slot_write unflushed;
-  const auto with_disk = [&disk](slot_image image) {
-    image.values = disk.values(0);
-    return slot_table{std::move(image), 0};
-  };
-  auto subject = with_disk({});
+  table_on_disk stored;
+  auto& subject = stored.subject;
+  std::pair<checkpoint, model> earlier;
   std::size_t cold = 0;
   model expected;
   revision index = 0;
@@ -116,15 +152,19 @@ TEST_CASE("a slot's table does what a sorted map does, through any operations") 
     }
     case 6:
       if (roll(50) == 0)
-        subject = with_disk(subject.image());
+        stored.restart(roll(20'000));
+      if (roll(10) == 0) {
+        REQUIRE(rows_of(earlier.first) == earlier.second);
+        earlier = {subject.make_checkpoint(), expected};
+        REQUIRE(earlier.first.row_count == expected.size());
+      }
       break;
     }
-    std::ranges::move(work.mutations, std::back_inserter(unflushed.mutations));
-    if (roll(20) == 0) {
-      REQUIRE(disk.apply({&unflushed, 1}));
-      unflushed = {0, subject.index(), {}};
-      subject.trim(subject.index(), roll(100));
-    }
+    std::ranges::move(work.mutations, std::back_inserter(stored.work.mutations));
+    if (roll(10) == 0)
+      subject.trim(stored.applied, roll(10'000));
+    if (roll(20) == 0)
+      stored.apply();
     cold += subject.cold_count();
     const auto found = subject.read(in, key);
     const auto wanted = expected.find({in, key});
@@ -138,74 +178,108 @@ TEST_CASE("a slot's table does what a sorted map does, through any operations") 
   CHECK(cold > 0);
 }
 
-TEST_CASE("values leave memory when the disk has them, those that were read last") {
-  memory_engine disk;
-  slot_image empty;
-  empty.values = disk.values(0);
-  slot_table subject{empty};
+TEST_CASE_METHOD(table_on_disk, "rows leave memory when the disk has them, those that were read last") {
   const std::string value(100, 'v');
-  slot_table::changes work;
   for (const std::string key : {"a", "b", "c", "d"})
-    (void)subject.apply(put_op{table::paths, key, value}, {}, 1, work);
-  (void)subject.apply(put_op{table::paths, "small", "value"}, {}, 1, work);
-  const slot_write flushed{0, 5, work.mutations};
-  REQUIRE(disk.apply({&flushed, 1}));
-  CHECK(subject.value_bytes() == 400);
+    (void)run(put_op{table::paths, key, value});
+  apply();
+  const auto row_bytes = subject.memory_bytes() / 4;
 
   SECTION("what the disk does not have stays") {
     subject.trim(2, 0);
     CHECK(subject.cold_count() == 2);
-    CHECK(subject.value_bytes() == 200);
+    CHECK(subject.memory_bytes() == 2 * row_bytes);
     CHECK(subject.read(table::paths, "a").found.value() == value);
     CHECK(subject.cold_count() == 1);
   }
   SECTION("what was read goes last") {
     (void)subject.read(table::paths, "c");
-    subject.trim(5, 100);
+    subject.trim(4, row_bytes);
     CHECK(subject.cold_count() == 3);
     (void)subject.read(table::paths, "c");
     CHECK(subject.cold_count() == 3);
   }
   SECTION("a page of a scan leaves everything where it is") {
-    subject.trim(5, 0);
+    subject.trim(4, 0);
     const auto page = subject.scan({1, table::paths, "", "", 10});
-    CHECK(page.entries.size() == 5);
+    CHECK(page.entries.size() == 4);
     CHECK(page.entries.front().value == value);
-    CHECK(subject.cold_count() == 4);
+    CHECK(subject.memory_bytes() == 0);
   }
   SECTION("an unchanged refresh is none, and another value is one") {
-    subject.trim(5, 0);
-    slot_table::changes refresh;
-    (void)subject.apply(put_op{table::paths, "a", value}, {}, 2, refresh);
-    CHECK(refresh.mutations.empty());
-    (void)subject.apply(put_op{table::paths, "b", "other"}, {}, 2, refresh);
-    (void)subject.apply(erase_op{table::paths, "d"}, {}, 2, refresh);
-    CHECK(refresh.mutations.size() == 2);
+    subject.trim(4, 0);
+    (void)run(put_op{table::paths, "a", value});
+    CHECK(work.mutations.empty());
+    (void)run(put_op{table::paths, "b", "other"});
+    (void)run(erase_op{table::paths, "d"});
+    CHECK(work.mutations.size() == 2);
     CHECK(subject.cold_count() == 1);
   }
-  SECTION("an image has what was there, whatever the disk gets later") {
-    subject.trim(5, 0);
-    auto image = subject.image();
-    CHECK(image.cold.size() == 4);
-    const slot_write later{0, 6, {put_entry{entry{table::paths, "a", "later", 6, 0}}}};
-    REQUIRE(disk.apply({&later, 1}));
-    image.warm();
-    REQUIRE(image.entries.size() == 5);
-    for (const auto& row : image.entries)
-      CHECK(row.value() == (row.key() == "small" ? "value" : value));
-    CHECK_THROWS_AS(subject.read(table::paths, "a"), value_lost);
+  SECTION("a row that was erased while all fitted does not come back from the disk") {
+    (void)run(erase_op{table::paths, "d"});
+    subject.trim(4, 0);
+    CHECK_FALSE(subject.read(table::paths, "d").ok());
+    flush(0);
+    CHECK(subject.cold_count() == 3);
+  }
+  SECTION("a small table stays whole, and does not ask the disk for what is not there") {
+    for (int i = 0; i < 400; ++i)
+      (void)run(put_op{table::flows, std::to_string(i), value});
+    flush(100 * row_bytes);
+    CHECK(subject.memory_bytes() <= 100 * row_bytes);
+    disk->unreadable = true;
+    CHECK(subject.read(table::paths, "a").ok());
+    CHECK_FALSE(subject.read(table::paths, "z").ok());
+    CHECK_THROWS_AS(subject.read(table::flows, "z"), rows_lost);
   }
 }
 
-TEST_CASE("an image stays as it was when the table goes on") {
-  slot_table subject{slot_image{}};
-  slot_table::changes work;
-  (void)subject.apply(put_op{table::paths, "kept", "before"}, {}, 1, work);
-  const auto image = subject.image();
-  (void)subject.apply(put_op{table::paths, "kept", "after"}, {}, 2, work);
-  (void)subject.apply(erase_op{table::paths, "kept"}, {}, 3, work);
-  REQUIRE(image.entries.size() == 1);
-  CHECK(image.entries[0].value() == "before");
+TEST_CASE_METHOD(table_on_disk, "the cold rows of a lease that has ended are erased without being read") {
+  for (int i = 0; i < 100; ++i)
+    (void)run(put_op{table::flows, std::to_string(i), "value", 7});
+  (void)run(put_op{table::flows, "other", "value", 8});
+  restart(0);
+  REQUIRE(subject.end_lease(7, work, 10));
+  CHECK(subject.lapsed_count() == 100);
+  auto& stored = disk->slots.at(0);
+
+  SECTION("by their links") {
+    stored.entries.clear();
+    for (int i = 0; i < 10; ++i)
+      for (const auto& op : subject.sweep(10))
+        (void)run(op);
+    CHECK_FALSE(subject.has_lapsed_rows());
+    CHECK(subject.entry_count() == 1);
+    apply();
+    CHECK(stored.links.size() == 1);
+    CHECK(stored.tallies.size() == 2);
+  }
+  SECTION("also when a sweep never commits") {
+    (void)subject.sweep(10);
+    for (int i = 0; i < 11; ++i)
+      for (const auto& op : subject.sweep(10))
+        (void)run(op);
+    CHECK_FALSE(subject.has_lapsed_rows());
+  }
+  SECTION("but not one that was written again before its sweep came") {
+    const auto swept = subject.sweep(2);
+    (void)run(swept[0]);
+    (void)run(put_op{table::flows, key_of(swept[1]), "again"});
+    flush(0);
+    flush(0);
+    CHECK(run(swept[1]).code == op_code::conflict);
+    CHECK(subject.read(table::flows, key_of(swept[1])).found.value() == "again");
+    CHECK(subject.lapsed_count() == 98);
+  }
+  SECTION("and an erase that names another row's version erases nothing") {
+    CHECK(run(erase_op{table::flows, "other", 1}).code == op_code::conflict);
+    CHECK(subject.lapsed_count() == 100);
+  }
+  SECTION("and links that are missing are noticed") {
+    stored.links.clear();
+    CHECK_THROWS_AS(subject.sweep(10), rows_lost);
+    CHECK_THROWS_AS(subject.end_lease(8, work, 10), rows_lost);
+  }
 }
 
 TEST_CASE("many reads at once find what each finds alone, whatever their tables") {
@@ -231,22 +305,26 @@ TEST_CASE("no operation tells a table in which rows lapse from one in which they
   INFO("seed " << seed);
   std::mt19937 dice{seed};
   const std::vector<lease_record> grants{{1, 1s}, {2, 1s}};
-  slot_table subject{{}}, plain{{}};
-  memory_engine disk;
+  table_on_disk stored;
+  auto& subject = stored.subject;
+  auto& work = stored.work;
+  slot_table plain{{}};
   batch swept_later;
   const auto text_of = [](const op_result& result) { return result.found ? result.found->value : "none"; };
   for (std::uint64_t step = 1; step <= 2000; ++step) {
     const auto in = dice() % 4 == 0 ? table::paths : table::flows;
     const auto key = std::to_string(dice() % 30), value = std::to_string(dice() % 3);
     const lease_id lease = dice() % 3;
-    slot_table::changes work, ignored;
+    slot_table::changes ignored;
     if (const auto what = dice() % 40; what < 2) {
       REQUIRE(subject.end_lease(lease, work, 2) == plain.end_lease(lease, ignored));
     } else if (what < 4) {
       for (const auto& op : std::exchange(swept_later, subject.sweep(3)))
         (void)subject.apply(op, {}, step, work);
-    } else if (what < 6) {
-      subject = slot_table{what == 4 ? subject.image() : *disk.load(0)};
+    } else if (what == 4) {
+      stored.restart(dice() % 2 == 0 ? 0 : everything);
+    } else if (what == 5) {
+      stored.flush(dice() % 3000);
     } else if (what < 8) {
       REQUIRE(subject.renew({lease}, step, work) == plain.renew({lease}, step, ignored));
     } else {
@@ -256,12 +334,11 @@ TEST_CASE("no operation tells a table in which rows lapse from one in which they
       REQUIRE(subject.apply(choice[what % 4], grants, step, work).code ==
               plain.apply(choice[what % 4], grants, step, ignored).code);
     }
-    const slot_write write{0, subject.index(), work.mutations};
-    REQUIRE(disk.write({&write, 1}, true));
     REQUIRE(subject.scan({0, in, {}, {}}).entries.size() == plain.scan({0, in, {}, {}}).entries.size());
     REQUIRE(subject.entry_count() - subject.lapsed_count() == plain.entry_count());
-    const auto image = subject.image();
-    REQUIRE(std::cmp_equal(std::ranges::count_if(image.entries, [&](const auto& row) { return image.has_lapsed(row); }),
-                           subject.lapsed_count()));
+    const auto state = subject.make_checkpoint();
+    const auto is_there = [&](const auto& row) { return !has_lapsed(row.second, state.leases); };
+    REQUIRE(std::cmp_equal(std::ranges::count_if(rows_of(state), is_there), plain.entry_count()));
+    REQUIRE(subject.leases().size() == plain.leases().size());
   }
 }

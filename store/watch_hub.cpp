@@ -86,9 +86,8 @@ publish_action watch_hub::snapshot(subscription_id id, const subscription& of, c
   publish_action out{{id}, {}};
   if (compacted)
     out.records.push_back({watch_record::kind::compacted, slot_, history_of(of.of).floor, only_table(of.of)});
-  state.scan(of.of, of.prefix, {}, [&](entry row) {
-    const auto version = row.version;
-    out.records.push_back({watch_record::kind::snapshot_entry, slot_, version, std::move(row)});
+  state.scan(of.of, of.prefix, {}, [&](const shared_entry& row) {
+    out.records.push_back({watch_record::kind::snapshot_entry, slot_, row.version(), row});
     return true;
   });
   out.records.push_back({watch_record::kind::snapshot_end, slot_, at, only_table(of.of)});

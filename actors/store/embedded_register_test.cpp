@@ -69,7 +69,7 @@ TEST_CASE_METHOD(fixture, "an embedded register whose disk fails says that it do
 TEST_CASE_METHOD(fixture, "an embedded register that can't read what it had said does not say that it was never set") {
   REQUIRE(ask({2, 0, store::slot_view{1, a, {a}}})->what == kind::done);
   for (auto& [key, row] : disk->slots.at(2).entries)
-    row.value = "not a view";
+    row = {row.table(), row.key(), "not a view", row.version(), 0};
   start();
   CHECK_FALSE(ask({2}));
 }

@@ -20,9 +20,6 @@ constexpr double applied_share = 0.85, freed_share = 0.95;
 /// Changes: each is a look at memory that is in no cache.
 constexpr std::size_t freed_between_pauses = 512;
 
-double part(std::size_t size_bytes) noexcept {
-  return static_cast<double>(size_bytes) / static_cast<double>(engine_actor::flush_bytes);
-}
 template <class Items>
 double part_of(std::size_t done, const Items& all) noexcept {
   return static_cast<double>(done) / static_cast<double>(all.size());
@@ -49,11 +46,12 @@ caf::behavior engine_actor::make_behavior() {
         if (group_.empty())
           gathered_since_ = request.sent;
         std::ranges::move(request.writes, std::back_inserter(group_));
-        if (group_bytes_ >= flush_bytes)
+        if (group_bytes_ >= backlog_->group_bytes())
           flush();
         else
           arm_tick();
       },
+      [this](messages::engine_stage& request) { stage(request.part); },
       [this](const messages::engine_install& request) { install(request); },
       [this](const messages::end_life& of) { return end_life(of.slot); },
       [this](const messages::erase_slot& gone) { return erase(gone.slot); },
@@ -66,6 +64,10 @@ caf::behavior engine_actor::make_behavior() {
         flush();
       },
   };
+}
+
+double engine_actor::part(std::size_t size_bytes) const noexcept {
+  return static_cast<double>(size_bytes) / static_cast<double>(backlog_->group_bytes());
 }
 
 void engine_actor::arm_tick() {
@@ -110,31 +112,73 @@ void engine_actor::take_time(double done) const {
     std::this_thread::sleep_for(step);
 }
 
+/// Parts are gathered, so that most snapshots are one file. Those of all slots together take a quarter of a group.
+void engine_actor::stage(store::stage_action& part) {
+  backlog_->calm();
+  const auto shard = caf::actor_cast<caf::actor>(current_sender());
+  const auto slot = part.write.slot;
+  auto& its = staging_[slot];
+  if (part.first) {
+    its = {.at = part.write.index};
+    if (const auto begun = engine_->begin_staging(slot); !begun)
+      fail(begun.error().message);
+  }
+  for (const auto& change : part.write.mutations)
+    if (const auto* put = std::get_if<store::put_entry>(&change)) {
+      its.bytes += memory_bytes(put->entry);
+      ++its.rows;
+    }
+  its.parts.push_back(std::move(part.write));
+  if (part.last)
+    write_staged(slot);
+  std::size_t gathered = 0;
+  for (const auto& [each, waiting] : staging_)
+    gathered += waiting.bytes;
+  if (gathered > backlog_->group_bytes() / 4)
+    write_staged(std::ranges::max_element(staging_, {}, [](const auto& each) { return each.second.bytes; })->first);
+  if (!broken_.empty())
+    return send(shard, messages::disk_failed{broken_});
+  send(shard, messages::engine_staged{slot, {part.stage, part.last ? engine_->staged_rows(slot) : nullptr}});
+}
+
+void engine_actor::write_staged(store::slot_id slot) {
+  auto& its = staging_.at(slot);
+  its.bytes = 0;
+  const auto parts = std::exchange(its.parts, {});
+  if (!broken_.empty())
+    return;
+  if (const auto done = engine_->stage(parts); !done)
+    fail(done.error().message);
+}
+
 void engine_actor::install(const messages::engine_install& request) {
+  backlog_->calm();
   auto shard = caf::actor_cast<caf::actor>(current_sender());
+  const auto staged = staging_.at(request.slot);
   forget(request.slot);
   if (!broken_.empty())
     return send(shard, messages::disk_failed{broken_});
-  const auto& image = request.state->image;
-  if (const auto done = engine_->replace(request.slot, image); !done) {
+  if (const auto done = engine_->adopt(request.slot); !done) {
     send(shard, messages::disk_failed{done.error().message});
     return fail(done.error().message);
   }
-  spdlog::info("slot {} has come as a snapshot of {} rows", request.slot, image.entries.size());
-  installed_.push_back({std::move(shard), {request.slot, request.write, image.at}, image.index});
+  spdlog::info("slot {} has come as a snapshot of {} rows", request.slot, staged.rows);
+  installed_.push_back({std::move(shard), {request.slot, request.write, request.at}, staged.at});
   // Behind what is already in the mailbox: one flush for all slots that came at once.
-  if (!std::exchange(flush_pending_, true))
+  if (!std::exchange(flush_pending_, true)) {
+    backlog_->hurry();
     send(this, flush_atom_v);
+  }
 }
 
 void engine_actor::confirm_installs() {
+  backlog_->calm();
   if (const auto done = engine_->flush(); !done)
     return fail(done.error().message);
   for (const auto& [shard, installed, revision] : std::exchange(installed_, {})) {
     send(shard, installed);
     send(shard, messages::engine_flushed{installed.slot, installed.at.index, revision});
   }
-  backlog_->calm();
 }
 
 /// What waits of it is of a state that is being replaced. Other slots' changes wait on: written with each of 64
@@ -142,11 +186,13 @@ void engine_actor::confirm_installs() {
 void engine_actor::forget(store::slot_id slot) {
   std::erase_if(group_, [&](const auto& write) { return write.slot == slot; });
   applied_.erase(slot);
+  staging_.erase(slot);
   if (group_.empty())
     backlog_->remove(std::exchange(group_bytes_, 0));
 }
 
 caf::result<std::uint64_t> engine_actor::end_life(store::slot_id slot) {
+  backlog_->calm();
   const auto ended = engine_->end_life(slot);
   if (!ended)
     return caf::make_error(caf::sec::runtime_error, ended.error().message);
@@ -154,8 +200,9 @@ caf::result<std::uint64_t> engine_actor::end_life(store::slot_id slot) {
 }
 
 caf::result<messages::slot_erased> engine_actor::erase(store::slot_id slot) {
+  backlog_->calm();
   forget(slot);
-  if (const auto done = engine_->replace(slot, {}); !done)
+  if (const auto done = engine_->erase(slot); !done)
     return caf::make_error(caf::sec::runtime_error, done.error().message);
   return messages::slot_erased{};
 }
@@ -174,7 +221,6 @@ void engine_actor::flush() {
     send(applied.shard, messages::engine_flushed{slot, applied.index, applied.at});
     take_time(freed_share + (1 - freed_share) * part_of(++told, all));
   }
-  backlog_->calm();
 }
 
 void engine_actor::fail(const std::string& why) {
@@ -193,6 +239,7 @@ void engine_actor::on_exit() {
   group_.clear();
   applied_.clear();
   installed_.clear();
+  staging_.clear();
 }
 
 runtime::state_entries engine_actor::state_summary() const {

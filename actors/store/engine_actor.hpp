@@ -1,10 +1,11 @@
 #pragma once
 // Brings what is committed to the engine, behind the log: nobody waits for it but who installs a snapshot.
 //
-// Spawn it detached: the engine's writes and flushes block its thread. What arrives is kept until it is `flush_bytes`,
-// or for `flush_after`, and then written in one go: the engine sorts it once, and of a row that changed often it writes
-// the last. It takes its time for that (engine_pace.hpp). Then the shards are told,
-// whose log may go. Messages: engine_apply, engine_install, end_life, erase_slot.
+// Spawn it detached: the engine's writes and flushes block its thread. What arrives is kept until it is a group
+// (engine_backlog::group_bytes), or for `flush_after`, and then written in one go: the engine sorts it once, and of a
+// row that changed often it writes the last. It takes its time for that (engine_pace.hpp). Then the shards are told,
+// whose log may go. Messages: engine_apply; and, each after engine_backlog::hurry, engine_stage, engine_install,
+// end_life and erase_slot.
 
 #include "actors/store/engine_backlog.hpp"
 #include "actors/store/engine_pace.hpp"
@@ -23,8 +24,6 @@ namespace glocal::actors {
 
 class engine_actor final : public runtime::observed_actor {
 public:
-  /// Replayed at a restart, at most, besides what waits; to write it takes 0.3 s of a processor.
-  static constexpr std::size_t flush_bytes = std::size_t{64} << 20;
   static constexpr std::chrono::seconds flush_after{30};
 
   engine_actor(caf::actor_config& config, std::shared_ptr<store::engine> engine,
@@ -38,6 +37,9 @@ public:
 private:
   void apply();
   void take_time(double done) const;
+  [[nodiscard]] double part(std::size_t size_bytes) const noexcept;
+  void stage(store::stage_action& part);
+  void write_staged(store::slot_id slot);
   void install(const store_messages::engine_install& request);
   caf::result<std::uint64_t> end_life(store::slot_id slot);
   caf::result<store_messages::slot_erased> erase(store::slot_id slot);
@@ -67,6 +69,15 @@ private:
     store::revision at = 0;
   };
   std::vector<installed_slot> installed_;
+  struct staging {
+    /// Parts that the engine does not have yet.
+    std::vector<store::slot_write> parts{};
+    std::size_t bytes = 0;
+    /// Of the whole snapshot.
+    std::size_t rows = 0;
+    store::revision at = 0;
+  };
+  std::map<store::slot_id, staging> staging_;
   bool flush_pending_ = false, tick_armed_ = false;
   std::string broken_;
   std::uint64_t writes_ = 0, flushes_ = 0;

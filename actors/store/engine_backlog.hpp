@@ -20,10 +20,13 @@ public:
   void remove(std::size_t bytes) noexcept { bytes_.fetch_sub(bytes, std::memory_order_relaxed); }
   [[nodiscard]] std::size_t bytes() const noexcept { return bytes_.load(std::memory_order_relaxed); }
   [[nodiscard]] bool full() const noexcept { return bytes() > limit_; }
-  /// Somebody waits for the engine, which then does not take its time with what it is at.
-  void hurry() noexcept { is_awaited_.store(true, std::memory_order_relaxed); }
-  [[nodiscard]] bool is_awaited() const noexcept { return is_awaited_.load(std::memory_order_relaxed); }
-  void calm() noexcept { is_awaited_.store(false, std::memory_order_relaxed); }
+  /// Of what the engine writes in one go: the next group comes meanwhile.
+  [[nodiscard]] std::size_t group_bytes() const noexcept { return limit_ / 2; }
+  /// One more message is on its way to the engine whose answer somebody waits for. Until the engine has come to it, and
+  /// says calm(), it does not take its time.
+  void hurry() noexcept { awaited_.fetch_add(1, std::memory_order_relaxed); }
+  void calm() noexcept { awaited_.fetch_sub(1, std::memory_order_relaxed); }
+  [[nodiscard]] bool is_awaited() const noexcept { return awaited_.load(std::memory_order_relaxed) > 0; }
   /// Returns when it is no longer full, or after `patience`: an engine that is gone must not hold the log for ever.
   void wait(std::chrono::milliseconds patience) const {
     for (auto waited = std::chrono::milliseconds{0}; full() && waited < patience; waited += step)
@@ -34,7 +37,7 @@ private:
   static constexpr std::chrono::milliseconds step{1};
   const std::size_t limit_;
   std::atomic<std::size_t> bytes_{0};
-  std::atomic<bool> is_awaited_{false};
+  std::atomic<int> awaited_{0};
 };
 
 } // namespace glocal::actors

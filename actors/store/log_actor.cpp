@@ -116,9 +116,11 @@ caf::result<messages::loaded_slots> log_actor::load(const std::vector<store::slo
     all.insert(slot);
   for (store::slot_id slot = 0; slot < storage_.slot_count; ++slot)
     all.insert(slot);
-  auto value_bytes = storage_.value_bytes;
+  auto room = storage_.memory_bytes;
   for (const auto slot : all) {
-    auto image = engine.load(slot, value_bytes);
+    // The last slots have room for their small tables, too.
+    room = std::max(room, storage_.memory_bytes / 16 / all.size());
+    auto image = engine.load(slot, room);
     if (!image)
       return refuse(image.error().message);
     const auto durable = image->at.index;

@@ -15,8 +15,8 @@ struct memory_disks {
   /// Of the log: the largest record just fits, so that segments come and go.
   std::size_t segment_bytes = std::size_t{1} << 20;
 
-  /// Of values in memory.
-  std::size_t value_bytes = ~std::size_t{0};
+  /// Of rows in memory.
+  std::size_t memory_bytes = ~std::size_t{0};
 
   /// As when the machine got new disks.
   void wipe() {
@@ -30,7 +30,7 @@ struct memory_disks {
     store_storage out;
     out.engine = std::make_shared<store::memory_engine>(state);
     out.slot_count = slot_count;
-    out.value_bytes = value_bytes;
+    out.memory_bytes = memory_bytes;
     out.open_log = [files = log] {
       std::unique_ptr<store::log_disk> disk = std::make_unique<store::memory_log_disk>(files);
       return expected<std::unique_ptr<store::log_disk>, store::log_failure>{std::move(disk)};

@@ -2,6 +2,7 @@
 // What actors of one node say to each other about the store: callers to store_client, and store_node to its shards,
 // their disks and their register. Values; never sent between nodes (that is store/codec.hpp).
 
+#include "store/checkpoint.hpp"
 #include "store/codec.hpp"
 #include "store/engine.hpp"
 #include "store/placement.hpp"
@@ -168,7 +169,7 @@ struct snapshot_slot {
 };
 struct slot_snapshot {
   /// Null: the node is not the slot's primary, or can't prove it.
-  std::shared_ptr<const store::snapshot> state;
+  std::shared_ptr<const store::checkpoint> state;
 };
 
 // Placement: placement_actor and its store_node.
@@ -256,10 +257,18 @@ struct engine_apply {
   /// It may wait in the mailbox for as long as a group takes.
   std::chrono::steady_clock::time_point sent{};
 };
+struct engine_stage {
+  store::stage_action part;
+}; // → engine_staged
+struct engine_staged {
+  store::slot_id slot = 0;
+  store::staged_event done;
+};
+/// What is staged takes the place of the slot's state.
 struct engine_install {
   store::slot_id slot = 0;
   std::uint64_t write = 0;
-  std::shared_ptr<const store::snapshot> state;
+  store::log_position at;
 }; // → engine_installed, when it survives a loss of power
 struct engine_installed {
   store::slot_id slot = 0;
@@ -341,6 +350,8 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::log_append)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::log_written)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::log_release)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::engine_apply)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::engine_stage)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::engine_staged)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::engine_install)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::engine_installed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::end_life)

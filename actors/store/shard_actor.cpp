@@ -67,7 +67,7 @@ caf::behavior shard_actor::make_behavior() {
       },
       [this](messages::replica_input& input) {
         for (auto& message : input.messages)
-          if (holds(message.slot) && !is_put_off(message)) {
+          if (holds(message.slot)) {
             auto& slot = *slots_[message.slot];
             or_fail([&] { slot.replica.take(message); });
             touch(slot);
@@ -86,16 +86,16 @@ caf::behavior shard_actor::make_behavior() {
         suspect(node);
       },
       [this](const messages::snapshot_slot& asked) {
-        return messages::slot_snapshot{std::make_shared<const store::snapshot>(at(asked.slot).replica.committed())};
+        return messages::slot_snapshot{std::make_shared<const store::checkpoint>(at(asked.slot).replica.committed())};
       },
       [this](const messages::log_written& done) {
         for (const auto& [slot, write] : done.writes)
           take_if_held(slot, store::written_event{write});
       },
+      [this](messages::engine_staged& part) { take_if_held(part.slot, std::move(part.done)); },
       [this](const messages::engine_installed& done) { on_installed(done); },
       [this](const messages::engine_flushed& done) {
         take_if_held(done.slot, store::flushed_event{done.index, done.at});
-        trims_ = 0;
       },
       [this](const messages::disk_failed& failed) { fail(failed.why); },
       [this](messages::register_answer& answer) {
@@ -139,12 +139,12 @@ void shard_actor::take(held_slot& slot, store::replica_event&& event) {
   touch(slot);
 }
 
-/// Nothing is worth anything that a replica says whose values can't be read.
+/// Nothing is worth anything that a replica says whose rows can't be read.
 template <class What>
 void shard_actor::or_fail(What&& what) {
   try {
     what();
-  } catch (const store::value_lost& lost) {
+  } catch (const store::rows_lost& lost) {
     fail(lost.what());
   }
 }
@@ -239,15 +239,12 @@ void shard_actor::greet_neighbours(store::timestamp now) {
 void shard_actor::tick(store::timestamp now) {
   now_ = now;
   greet_neighbours(now);
-  value_bytes_ = 0;
-  receiving_.reset();
+  memory_bytes_ = 0;
   std::vector<store::slot_id> over;
   for (const auto& slot : slots_) {
     if (!slot)
       continue;
-    value_bytes_ += slot->replica.value_bytes();
-    if (!receiving_ && slot->replica.is_receiving())
-      receiving_ = slot->told.slot;
+    memory_bytes_ += slot->replica.memory_bytes();
     bool is_news = true;
     or_fail([&] { is_news = slot->replica.tick(now); });
     const auto& table = slot->replica.table();
@@ -262,31 +259,19 @@ void shard_actor::tick(store::timestamp now) {
   }
   for (const auto slot : over)
     leave(slot);
-  if (++engine_waits_ >= engine_ticks)
-    send_to_engine();
-  trim_values();
+  if (++engine_waits_ >= engine_ticks && !applied_.empty())
+    end_turn_later();
+  trim_rows();
 }
 
-/// Each slot keeps its share. Few a tick: a hundred thousand values take 20 ms. Who has been through all of them
-/// without success waits for the engine to have more.
-void shard_actor::trim_values() {
-  constexpr std::size_t slots_a_tick = 16;
-  const auto most = around_.value_bytes;
-  if (value_bytes_ <= most) {
-    trims_ = 0;
-    return;
-  }
-  const auto share = static_cast<double>(most) / static_cast<double>(value_bytes_);
-  for (const auto end = std::min(trims_ + slots_a_tick, slots_.size()); trims_ < end; ++trims_)
-    if (auto& slot = slots_[trims_])
-      slot->replica.trim(static_cast<std::size_t>(static_cast<double>(slot->replica.value_bytes()) * share));
-}
-
-/// A node that comes back is sent all its slots at once. Where memory does not hold them, only the first goes on; what
-/// is not taken of the others their primaries send again.
-bool shard_actor::is_put_off(const store::replica_message& message) const {
-  return value_bytes_ > around_.value_bytes && receiving_ && *receiving_ != message.slot &&
-         std::holds_alternative<store::snapshot_message>(message.body);
+/// Each slot keeps its share.
+void shard_actor::trim_rows() {
+  const bool fits = memory_bytes_ <= around_.memory_bytes;
+  const auto share = fits ? 1 : static_cast<double>(around_.memory_bytes) / static_cast<double>(memory_bytes_);
+  for (const auto& slot : slots_)
+    if (slot && failure_.empty())
+      slot->replica.trim(fits ? around_.memory_bytes
+                              : static_cast<std::size_t>(static_cast<double>(slot->replica.memory_bytes()) * share));
 }
 
 void shard_actor::touch(held_slot& slot) {
@@ -304,13 +289,13 @@ void shard_actor::end_turn_later() {
 void shard_actor::end_turn() {
   turn_ends_ = false;
   ++turns_;
-  std::string lost_value;
+  std::string lost_rows;
   for (auto* slot : dirty_) {
     slot->is_dirty = false;
     try {
       slot->replica.settle(actions_);
-    } catch (const store::value_lost& lost) {
-      lost_value = lost.what();
+    } catch (const store::rows_lost& lost) {
+      lost_rows = lost.what();
       actions_.clear();
     }
     tell(*slot);
@@ -319,8 +304,8 @@ void shard_actor::end_turn() {
     actions_.clear();
   }
   dirty_.clear();
-  if (!lost_value.empty())
-    fail(lost_value);
+  if (!lost_rows.empty())
+    fail(lost_rows);
   // The disk takes longest, so it begins first.
   if (!log_.records.empty()) {
     // The next turn mostly has as much: to grow to that by doubling took a twentieth of a shard's time.
@@ -338,7 +323,7 @@ void shard_actor::end_turn() {
     output_.failure = failure_;
     send(around_.node, std::exchange(output_, {}));
   }
-  if (applied_bytes_ >= engine_bytes)
+  if (applied_bytes_ >= engine_bytes || engine_waits_ >= engine_ticks)
     send_to_engine();
 }
 
@@ -346,8 +331,11 @@ void shard_actor::send_to_engine() {
   engine_waits_ = 0;
   messages::engine_apply all;
   for (auto* slot : std::exchange(applied_, {}))
-    if (auto applied = std::exchange(slot->applied, {}))
+    // A replica that has failed may have stopped amid an entry, and its tallies with it. The log has it all.
+    if (auto applied = std::exchange(slot->applied, {}); applied && failure_.empty()) {
+      slot->replica.add_tallies(applied->mutations);
       all.writes.push_back(std::move(*applied));
+    }
   if (all.writes.empty())
     return;
   all.size_bytes = std::exchange(applied_bytes_, 0);
@@ -366,12 +354,15 @@ void shard_actor::carry_out(held_slot& slot, store::replica_action& action) {
           log_.primaries |= slot.primary;
           append_record(slot.installing > 0 ? slot.waiting : log_, id, what.write, last,
                         store::log_write{what.truncate_after, std::move(what.entries)});
+        } else if constexpr (std::is_same_v<kind, store::stage_action>) {
+          around_.backlog->hurry();
+          send(around_.engine, messages::engine_stage{std::move(what)});
         } else if constexpr (std::is_same_v<kind, store::install_action>) {
           ++slot.installing;
           // What the engine was to have before it is of the state that it replaces.
           slot.applied.reset();
           around_.backlog->hurry();
-          send(around_.engine, messages::engine_install{id, what.write, std::move(what.state)});
+          send(around_.engine, messages::engine_install{id, what.write, what.at});
         } else if constexpr (std::is_same_v<kind, store::apply_action>) {
           apply(slot, what);
         } else if constexpr (std::is_same_v<kind, store::release_action>) {
@@ -551,7 +542,7 @@ runtime::state_entries shard_actor::state_summary() const {
           {"serving", std::to_string(serving)},
           {"turns", std::to_string(turns_)},
           {"events", std::to_string(events_)},
-          {"value_bytes", std::to_string(value_bytes_)},
+          {"memory_bytes", std::to_string(memory_bytes_)},
           {"failure", failure_}};
 }
 

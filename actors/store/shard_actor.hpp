@@ -39,8 +39,8 @@ struct shard_surroundings {
   runtime::transport transport;
   /// A slot that is whole elsewhere, and should not be here, leaves after so long.
   std::chrono::milliseconds leave_after{60'000};
-  /// Of values that the shard keeps in memory, about. What is beyond it, the engine alone has.
-  std::size_t value_bytes = ~std::size_t{0};
+  /// Of rows that the shard keeps in memory, about. What is beyond it, the engine alone has.
+  std::size_t memory_bytes = ~std::size_t{0};
   /// Of the node.
   std::shared_ptr<store::epoch_count> epochs;
   std::shared_ptr<store::catch_up_turns> turns = std::make_shared<store::catch_up_turns>();
@@ -105,8 +105,7 @@ private:
   void hear(const store::node_name& node);
   void suspect(const store::node_name& node);
   void greet_neighbours(store::timestamp now);
-  void trim_values();
-  [[nodiscard]] bool is_put_off(const store::replica_message& message) const;
+  void trim_rows();
   /// Something happened to it: it is looked at when the turn ends.
   void touch(held_slot& slot);
   [[nodiscard]] bool holds(store::slot_id slot) const noexcept { return slot < slots_.size() && slots_[slot]; }
@@ -119,6 +118,7 @@ private:
   void end_turn();
   void carry_out(held_slot& slot, store::replica_action& action);
   void apply(held_slot& slot, store::apply_action& action);
+  /// REQUIRES: all slots are settled.
   void send_to_engine();
   void tell(held_slot& slot);
   void send_to_replicas();
@@ -147,11 +147,8 @@ private:
   std::vector<held_slot*> applied_;
   std::size_t applied_bytes_ = 0;
   std::size_t engine_waits_ = 0;
-  /// All slots', at the last tick, and the first of those that were receiving a snapshot.
-  std::size_t value_bytes_ = 0;
-  std::optional<store::slot_id> receiving_;
-  /// The slot that trim_values() goes on with.
-  std::size_t trims_ = 0;
+  /// Of all slots' rows, at the last tick.
+  std::size_t memory_bytes_ = 0;
   /// Nodes that replicas here talk to.
   struct neighbour {
     neighbour(const store::node_name& name, std::uint64_t first_round) : node{name}, rounds{first_round} {}

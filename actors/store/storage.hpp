@@ -21,8 +21,8 @@ struct store_storage {
   /// With as many spare segments as the engine releases at once under load: to remove one took 10 ms, for which the log
   /// stood still, and then a new one had to be made.
   store::segment_log_options log{.segment_bytes = std::size_t{16} << 20};
-  /// Of values that are kept in memory, about; the engine has all of them.
-  std::size_t value_bytes = ~std::size_t{0};
+  /// Of rows that are kept in memory, about; the engine has all of them.
+  std::size_t memory_bytes = ~std::size_t{0};
   /// Off for deterministic tests, where the disks are memory: then both are cooperative actors.
   bool detached = true;
 };

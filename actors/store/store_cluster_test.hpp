@@ -92,8 +92,8 @@ public:
   };
 
   explicit store_cluster(std::optional<std::uint64_t> seed = std::nullopt, glocal::store::slot_options slots = {},
-                         int nodes = 3, std::size_t value_bytes = ~std::size_t{0})
-      : sim{seed}, slots_{slots}, value_bytes_{value_bytes} {
+                         int nodes = 3, std::size_t memory_bytes = ~std::size_t{0})
+      : sim{seed}, slots_{slots}, memory_bytes_{memory_bytes} {
     write_cluster_file(nodes);
     for (const auto& each : ring->nodes())
       start(each.name);
@@ -124,7 +124,7 @@ public:
     auto& host = hosts[name];
     if (!host.transport.directory)
       host.transport = sim.node(name);
-    host.disks.value_bytes = value_bytes_;
+    host.disks.memory_bytes = memory_bytes_;
     store_node_settings settings;
     settings.ring = ring;
     settings.replica.watches = slots_;
@@ -257,7 +257,7 @@ public:
 
 private:
   glocal::store::slot_options slots_;
-  std::size_t value_bytes_;
+  std::size_t memory_bytes_;
 };
 
 } // namespace glocal::actors

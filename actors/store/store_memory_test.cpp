@@ -40,7 +40,7 @@ struct small_memory : store_cluster {
 
 TEST_CASE_METHOD(small_memory, "what memory does not hold is read from disk, and changes nothing for anybody") {
   CHECK(sum("store slot", "cold") > 2 * rows);
-  CHECK(sum("store shard", "value_bytes") <= 3 * memory_bytes);
+  CHECK(sum("store shard", "memory_bytes") <= 3 * memory_bytes);
   check_all();
   const auto taken = op(store::put_if_absent_op{table::user, key(7), "mine"});
   REQUIRE(taken);
@@ -63,14 +63,14 @@ TEST_CASE_METHOD(small_memory, "what memory does not hold is read from disk, and
   CHECK(copy.rows[key(9)] == text(9));
   // What was read is in memory again, until others need the room.
   sim.advance(5s);
-  CHECK(sum("store shard", "value_bytes") <= 3 * memory_bytes);
+  CHECK(sum("store shard", "memory_bytes") <= 3 * memory_bytes);
 }
 
 TEST_CASE_METHOD(small_memory, "a node that restarts, and one with an empty disk, get all of it within their memory") {
   kill("s1");
   start("s1");
   await_whole();
-  CHECK(sum("store shard", "value_bytes") <= 3 * memory_bytes + value_bytes);
+  CHECK(sum("store shard", "memory_bytes") <= 3 * memory_bytes);
   kill("s2");
   hosts.at("s2").disks.wipe();
   sim.advance(2s);
@@ -81,15 +81,13 @@ TEST_CASE_METHOD(small_memory, "a node that restarts, and one with an empty disk
   check_all();
 }
 
-TEST_CASE_METHOD(small_memory, "a value that the disk has lost takes the node out, and the others go on") {
-  const auto where = primary_of(table::user, key(3));
-  for (auto& [slot, data] : hosts.at(where).disks.state->slots)
-    std::erase_if(data.entries, [](const auto& row) { return row.first.first == table::user; });
+TEST_CASE_METHOD(small_memory, "rows that the disk can't read take the node out, and the others go on") {
+  hosts.at(primary_of(table::user, key(3))).disks.state->unreadable = true;
   check_all();
   CHECK_THAT(states("store node", "disk"), Catch::VectorContains(std::string{"ok"}));
   std::string failed;
   for (const auto& disk : states("store node", "disk"))
     if (disk != "ok")
       failed = disk;
-  CHECK_THAT(failed, Catch::Contains("does not have version"));
+  CHECK_THAT(failed, Catch::Contains("can't be read"));
 }

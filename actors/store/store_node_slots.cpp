@@ -25,7 +25,7 @@ void store_node::start(messages::loaded_slots& loaded) {
   const auto shards = std::clamp<std::size_t>(settings_.shards, 1, states_.size());
   const shard_surroundings around{
       caf::actor_cast<caf::actor>(this), log_,   engine_, register_, backlog_, gate_, transport_, settings_.leave_after,
-      storage_.value_bytes / shards,     epochs_};
+      storage_.memory_bytes / shards,    epochs_};
   for (std::size_t i = 0; i < shards; ++i)
     shards_.push_back(spawn<shard_actor, caf::linked>(i, around));
   for (auto& [slot, recovered] : loaded.slots)
@@ -47,14 +47,18 @@ void store_node::hold(store::slot_id slot, store::recovered_slot recovered) {
   // A lease ends in all slots at once: together they erase so many of its rows a tick, which takes some 5 ms.
   constexpr std::uint32_t swept_by_all = 4096;
   options.swept_rows = std::max(swept_by_all / settings_.ring->slot_count(), std::uint32_t{16});
-  // Histories have a sixteenth of what values have.
-  const auto share = std::max(storage_.value_bytes / 16 / states_.size(), std::size_t{1} << 20);
+  // Histories have a sixteenth of what rows have.
+  const auto share = std::max(storage_.memory_bytes / 16 / states_.size(), std::size_t{1} << 20);
   options.watches.history_bytes = std::min(options.watches.history_bytes, share);
+  options.catch_up_bytes =
+      std::min(options.catch_up_bytes, std::max(storage_.memory_bytes / 2, options.retained_bytes));
   slots_.insert(std::ranges::lower_bound(slots_, slot), slot);
   auto& state = states_[slot].emplace();
   state.slot = slot;
   state.keys = recovered.state.image.entries.size();
-  recovered.state.image.values = storage_.engine->values(slot);
+  for (const auto& cold : recovered.state.image.cold)
+    state.keys += cold.lease == 0 ? cold.rows : 0;
+  recovered.state.image.stored = storage_.engine->rows(slot);
   send(shards_[shard_of(slot)],
        messages::hold_slot{slot, options, std::move(recovered), placement_of(slot), incarnation_ + lives_[slot]});
 }
@@ -73,6 +77,7 @@ void store_node::erase(store::slot_id slot) {
   order(engine_, messages::end_life{slot}, [=, this](std::uint64_t lives) {
     lives_[slot] = lives;
     order(log_, messages::erase_slot{slot}, [=, this](messages::slot_erased) {
+      backlog_->hurry();
       order(engine_, messages::erase_slot{slot}, [=, this](messages::slot_erased) {
         leaving_.erase(slot);
         spdlog::info("slot {} has left this node", slot);

@@ -29,7 +29,7 @@ using nlohmann::json;
 struct arguments {
   load_plan plan;
   double seconds = 10;
-  std::size_t fail_overs = 0, upkeep_rows = 0, nodes = 3, slots = 64, reserve_mib = 1024;
+  std::size_t fail_overs = 0, upkeep_rows = 0, nodes = 3, slots = 64, reserve_mib = 1024, memory_mib = 0;
   bool as_json = false, smoke = false, with_leader = false;
   std::string program;
   std::vector<std::string> only{"glocal", "etcd", "redis"}, chores = chore_names();
@@ -112,23 +112,27 @@ void run_upkeep(const arguments& given, json& rows) {
                                  .nodes = given.nodes,
                                  .slots = given.slots,
                                  .etcd = etcd.endpoints(),
+                                 .memory_mib = given.memory_mib,
                                  .reserve_mib = given.reserve_mib}};
   cluster.await_whole(60s);
   auto load = given.plan;
   load.op = operation::put; // the state keeps its size
   if (!given.as_json)
-    std::printf("%-10s %8s %10s   meanwhile: %8s %8s %8s %8s %8s\n", "", "seconds", "takeovers", "puts/s", "p50 ms",
-                "p99 ms", "max ms", "failed");
+    std::printf("%-10s %8s %10s %8s   meanwhile: %8s %8s %8s %8s %8s\n", "", "seconds", "takeovers", "peak MiB",
+                "puts/s", "p50 ms", "p99 ms", "max ms", "failed");
   keep_up(cluster, given.upkeep_rows, load, given.chores, [&](const chore_result& done) {
     const auto& others = done.others;
     rows.push_back(row_of(others));
-    rows.back().update(
-        {{"row", "upkeep"}, {"chore", done.name}, {"seconds", done.seconds}, {"takeovers", done.takeovers}});
+    rows.back().update({{"row", "upkeep"},
+                        {"chore", done.name},
+                        {"seconds", done.seconds},
+                        {"takeovers", done.takeovers},
+                        {"peak_mib", done.peak_mib}});
     if (given.as_json)
       return;
-    std::printf("%-10s %8.1f %10zu %21.0f %8.1f %8.1f %8.0f %8llu\n", done.name.c_str(), done.seconds, done.takeovers,
-                others.ops_per_s, others.p50_us / 1e3, others.p99_us / 1e3, others.max_us / 1e3,
-                static_cast<unsigned long long>(others.failures));
+    std::printf("%-10s %8.1f %10zu %8zu %21.0f %8.1f %8.1f %8.0f %8llu\n", done.name.c_str(), done.seconds,
+                done.takeovers, done.peak_mib, others.ops_per_s, others.p50_us / 1e3, others.p99_us / 1e3,
+                others.max_us / 1e3, static_cast<unsigned long long>(others.failures));
     std::fflush(stdout);
   });
 }
@@ -138,7 +142,10 @@ void run(const arguments& given, json& rows) {
     return run_upkeep(given, rows);
   load_result ours;
   if (wants(given, "glocal")) {
-    test::store_processes cluster{{.program = given.program, .slots = given.slots, .reserve_mib = given.reserve_mib}};
+    test::store_processes cluster{{.program = given.program,
+                                   .slots = given.slots,
+                                   .memory_mib = given.memory_mib,
+                                   .reserve_mib = given.reserve_mib}};
     cluster.await_whole(60s);
     ours = run_store(cluster, given.plan);
     rows.push_back(row_of(ours));
@@ -155,8 +162,11 @@ void run(const arguments& given, json& rows) {
     return;
   // With a register that outlives any node.
   test::etcd_cluster etcd;
-  test::store_processes cluster{
-      {.program = given.program, .slots = given.slots, .etcd = etcd.endpoints(), .reserve_mib = given.reserve_mib}};
+  test::store_processes cluster{{.program = given.program,
+                                 .slots = given.slots,
+                                 .etcd = etcd.endpoints(),
+                                 .memory_mib = given.memory_mib,
+                                 .reserve_mib = given.reserve_mib}};
   cluster.await_whole(60s);
   for (std::size_t i = 0; i < given.fail_overs; ++i) {
     auto plan = given.plan;
@@ -183,7 +193,8 @@ int main(int argc, char** argv) {
                "each write, under the same load in the same run.\n"
                "Examples:\n  bench_store --op put_if_absent --clients 1024 --seconds 10 --json\n"
                "  bench_store --op get --only glocal\n  bench_store --only none --fail-over 5 --clients 64\n"
-               "  bench_store --upkeep 4000000 --rate 20000 --chores restart,wipe"};
+               "  bench_store --upkeep 4000000 --rate 20000 --chores restart,wipe\n"
+               "  bench_store --upkeep 20000000 --memory 256 --rate 5000"};
   arguments given;
   std::error_code failure;
   given.program = (std::filesystem::read_symlink("/proc/self/exe", failure).parent_path() / "../../tools/glocald")
@@ -209,10 +220,16 @@ int main(int argc, char** argv) {
   app.add_option("--slots", given.slots)
       ->capture_default_str()
       ->check(CLI::Range(std::size_t{1}, store::limits::slots));
-  app.add_option("--reserve", given.reserve_mib,
-                 "MiB of memory that each store node takes at its start, with room for its log; 0: none")
-      ->capture_default_str()
-      ->check(CLI::Range(0, 1 << 20));
+  auto* reserve =
+      app.add_option("--reserve", given.reserve_mib,
+                     "MiB of memory that each store node takes at its start, with room for its log; 0: none")
+          ->capture_default_str()
+          ->check(CLI::Range(0, 1 << 20));
+  auto* memory =
+      app.add_option(
+             "--memory", given.memory_mib,
+             "MiB of rows that each store node keeps in memory, which then has no reserve unless --reserve says so")
+          ->check(CLI::Range(64, 1 << 20));
   app.add_option("--fail-over", given.fail_overs, "So often: kill -9 of a primary under put_if_absent")
       ->capture_default_str();
   app.add_flag("--with-etcd-leader", given.with_leader,
@@ -235,6 +252,8 @@ int main(int argc, char** argv) {
   CLI11_PARSE(app, argc, argv);
   glocal::start_logging("bench_store", "warn");
   given.plan.time = std::chrono::milliseconds{static_cast<std::int64_t>(given.seconds * 1000)};
+  if (*memory && !*reserve)
+    given.reserve_mib = 0;
   if (given.smoke) {
     given.plan.time = 300ms;
     given.plan.keys = 1000;

@@ -19,7 +19,7 @@ using store::lease_action;
 using store::table;
 namespace messages = actors::store_messages;
 
-constexpr auto patience = 90s;
+constexpr auto patience = 600s;
 constexpr store::lease_id lease = 1;
 /// As an edge's.
 constexpr auto lease_ttl = 10s, renewal_pause = 3s;
@@ -173,6 +173,8 @@ void keep_up(test::store_processes& cluster, std::size_t rows, const load_plan& 
       continue;
     chore_result out{each.first, 0, {}};
     const auto epochs = cluster.epochs();
+    for (std::size_t node = 0; node < cluster.size(); ++node)
+      test::forget_peak(cluster.at(node).pid());
     try {
       out.others = run_during(cluster, load, [&] {
         const auto began = clock::now();
@@ -184,6 +186,8 @@ void keep_up(test::store_processes& cluster, std::size_t rows, const load_plan& 
       throw std::runtime_error{out.name + ": " + error.what()};
     }
     out.takeovers = cluster.epochs() - epochs;
+    for (std::size_t node = 0; node < cluster.size(); ++node)
+      out.peak_mib = std::max(out.peak_mib, test::peak_resident_bytes(cluster.at(node).pid()) >> 20);
     report(out);
   }
 }

@@ -16,6 +16,8 @@ struct chore_result {
   load_result others;
   /// Times that a slot got another primary.
   std::size_t takeovers = 0;
+  /// The most memory that a node had meanwhile, as the kernel says.
+  std::uint64_t peak_mib = 0;
 };
 
 /// In the order in which they are done.

@@ -287,7 +287,7 @@ expected<void, std::string> daemon::parts::start() {
   return {};
 }
 
-/// Of a store node's values; its blocks in the engine's cache come to an eighth of it.
+/// Of a store node's rows; its blocks in the engine's cache come to an eighth of it.
 std::size_t daemon::parts::store_memory_bytes() const {
   const std::uint64_t asked = config.store.memory_mib;
   return asked != 0 ? asked << 20 : usable_memory_bytes() / 4;
@@ -473,13 +473,15 @@ std::vector<runtime::child_spec> daemon::parts::node_children() {
       settings.ring = ring;
       settings.meters = meters;
       settings.shards = runtime::system_options{}.worker_threads; // one each
+      // Rows can't leave memory before the engine has them.
+      settings.max_backlog_bytes = std::min(settings.max_backlog_bytes, store_memory_bytes() / 2);
       settings.replicas = config.replica_count();
       settings.config_register =
           etcd ? actors::register_in_etcd(etcd, config.name) : actors::embedded_register(transport, register_node());
       actors::store_storage storage;
       storage.engine = engine;
       storage.slot_count = ring->slot_count();
-      storage.value_bytes = store_memory_bytes();
+      storage.memory_bytes = store_memory_bytes();
       storage.log.has_spares_at_once = config.store.reserve_mib > 0;
       storage.open_log = [directory = options.data_dir / (self.name + ".store-log")] {
         return store::open_log_directory(directory);

@@ -1,5 +1,6 @@
 #include "node/daemon/http_api.hpp"
 
+#include "base/log.hpp"
 #include "node/daemon/api_access.hpp"
 #include "node/daemon/bounded_server.hpp"
 
@@ -79,12 +80,33 @@ std::string index_of(const api_handlers& handlers) {
   return dumped({{"get", get}, {"post", post}});
 }
 
+/// In chunks, so that who reads it can tell its end from a break.
+httplib::ContentProviderWithoutLength in_pieces(api_answer made) {
+  return [made = std::move(made)](std::size_t, httplib::DataSink& sink) mutable {
+    try {
+      const bool goes_on = made.more(made.body);
+      if (!made.body.empty() && !sink.write(made.body.data(), made.body.size()))
+        return false;
+      made.body.clear();
+      if (!goes_on)
+        sink.done();
+      return true;
+    } catch (const std::exception& failure) {
+      spdlog::error("an answer of the API breaks off: {}", failure.what());
+      return false;
+    }
+  };
+}
+
 httplib::Server::Handler calling(const std::function<api_answer(const api_call&)>& call) {
   return [call](const httplib::Request& request, httplib::Response& response) {
     answer(response, [&] {
-      const auto made = call({{request.params.begin(), request.params.end()}, request.body, {}});
+      auto made = call({{request.params.begin(), request.params.end()}, request.body, {}});
       response.status = made.status;
-      response.set_content(made.body, made.type);
+      if (const auto* type = made.type; made.more)
+        response.set_chunked_content_provider(type, in_pieces(std::move(made)));
+      else
+        response.set_content(made.body, type);
     });
   };
 }

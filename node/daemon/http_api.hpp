@@ -48,6 +48,9 @@ struct api_answer {
   int status = 200;
   std::string body{};
   const char* type = "application/json";
+  /// Of an answer that may be larger than memory: appends the next piece after `body`, and says whether there is
+  /// another. When it throws, the connection breaks off.
+  std::function<bool(std::string& out)> more{};
 };
 
 /// Each makes the answer; an api_refusal becomes its status, another exception a 500, with its text.

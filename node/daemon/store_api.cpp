@@ -70,11 +70,7 @@ api_answer run_snapshot(caf::actor_system& system, const store_caller& caller, s
   }
   if (!out.state)
     throw api_refusal{421, "this node is not the primary of slot " + std::to_string(slot), "not_primary"};
-  try {
-    return answer_of(slot, *out.state);
-  } catch (const store::value_lost& lost) {
-    throw api_refusal{503, lost.what(), "unavailable"};
-  }
+  return answer_of(slot, std::move(out.state));
 }
 
 /// Asks this node's placement actor; what it refuses becomes a refusal of the API.

@@ -486,34 +486,38 @@ api_answer answer_of(const store::scan_page& page, byte_form form) {
   return out;
 }
 
-api_answer answer_of(store::slot_id slot, const store::snapshot& state) {
+api_answer answer_of(store::slot_id slot, std::shared_ptr<const store::checkpoint> state) {
   api_answer out{200, {}, "application/x-ndjson"};
-  auto leases = state.image.leases;
+  auto leases = state->leases;
   std::erase_if(leases, [](const auto& lease) { return lease.ttl.count() == 0; }); // these have ended
-  const auto is_there = [&](const store::shared_entry& row) { return !state.image.has_lapsed(row); };
-  const auto line = [&](const auto& write) {
+  const auto line = [](std::string& text, const auto& write) {
     {
-      object_writer to{out.body};
+      object_writer to{text};
       write(to);
     }
-    out.body += '\n';
+    text += '\n';
   };
-  line([&](object_writer& to) {
+  line(out.body, [&](object_writer& to) {
     to.add("slot", std::uint64_t{slot});
-    to.add("revision", state.image.index);
-    to.add("epoch", state.at.epoch);
-    to.add("index", state.at.index);
+    to.add("revision", state->index);
+    to.add("epoch", state->at.epoch);
+    to.add("index", state->at.index);
     to.add("leases", std::uint64_t{leases.size()});
-    to.add("entries", static_cast<std::uint64_t>(std::ranges::count_if(state.image.entries, is_there)));
+    to.add("entries", std::uint64_t{state->row_count});
   });
   for (const auto& lease : leases)
-    line([&](object_writer& to) {
+    line(out.body, [&](object_writer& to) {
       to.add("lease", lease_text(lease.id));
       to.add("ttl_ms", static_cast<std::uint64_t>(lease.ttl.count()));
     });
-  for (std::size_t place = 0; place < state.image.entries.size(); ++place)
-    if (is_there(state.image.entries[place]))
-      line([&](object_writer& to) { add_entry(to, state.image.row(place), byte_form::base64); });
+  out.more = [line, state = std::move(state), next = store::checkpoint::cursor{}](std::string& text) mutable {
+    constexpr std::size_t piece_bytes = std::size_t{256} << 10;
+    return !state->read(next, [&](const store::shared_entry& row) {
+      if (!has_lapsed(row, state->leases))
+        line(text, [&](object_writer& to) { add_entry(to, row, byte_form::base64); });
+      return text.size() < piece_bytes;
+    });
+  };
   return out;
 }
 

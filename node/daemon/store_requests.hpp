@@ -8,6 +8,7 @@
 // Pure. Threading: any thread.
 
 #include "node/daemon/http_api.hpp"
+#include "store/checkpoint.hpp"
 #include "store/placement.hpp"
 #include "store/replica_types.hpp"
 #include "store/types.hpp"
@@ -15,6 +16,7 @@
 #include <nlohmann/json_fwd.hpp>
 
 #include <chrono>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -81,8 +83,8 @@ struct store_drain {
 [[nodiscard]] api_answer answer_of(const std::vector<store::op_result>& results, byte_form form);
 [[nodiscard]] api_answer answer_of(const store::scan_page& page, byte_form form);
 /// All of a slot, a line each: what it is, its leases, its entries; bytes are base64 throughout (docs/formats.md).
-/// Throws store::value_lost when what memory does not hold can't be read.
-[[nodiscard]] api_answer answer_of(store::slot_id slot, const store::snapshot& state);
+/// The entries come piece by piece, as they are read.
+[[nodiscard]] api_answer answer_of(store::slot_id slot, std::shared_ptr<const store::checkpoint> state);
 [[nodiscard]] api_answer answer_of(const std::vector<store::planned_move>& moves);
 /// 404, 410, 413, 503, 504: by what went wrong.
 [[nodiscard]] api_answer answer_of(store::store_error why);

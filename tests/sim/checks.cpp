@@ -15,11 +15,11 @@ std::string name(const store::log_position& at) {
 }
 
 std::uint64_t hash_of(const store::slot_table& state) {
-  std::uint64_t out = state.index() * 31 + state.lapsed_count();
+  std::uint64_t out = (state.index() * 31 + state.lapsed_count()) * 31 + state.entry_count();
   for (const auto of : store::all_tables)
-    state.scan(of, {}, {}, [&](const store::entry& row) {
-      out = hash_text(row.key, out);
-      out = hash_text(row.value, out + row.version * 31 + row.lease);
+    state.scan(of, {}, {}, [&](const store::shared_entry& row) {
+      out = hash_text(row.key(), out);
+      out = hash_text(row.value(), out + row.version() * 31 + row.lease());
       return true;
     });
   for (const auto& [id, lease] : state.leases())

@@ -5,6 +5,7 @@
 #include "tests/sim/dice.hpp"
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -34,6 +35,11 @@ public:
   /// Of everything that happened, to compare runs.
   [[nodiscard]] std::uint64_t trace() const noexcept { return trace_; }
   [[nodiscard]] store::log_index last_index() const noexcept { return states_.empty() ? 0 : states_.rbegin()->first; }
+  /// None while nobody has applied it.
+  [[nodiscard]] std::optional<store::log_position> committed_at(store::log_index index) const {
+    const auto known = states_.find(index);
+    return known == states_.end() ? std::nullopt : std::optional{store::log_position{known->second.epoch, index}};
+  }
 
 private:
   struct state {

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <exception>
+#include <utility>
 
 namespace glocal::sim {
 namespace {
@@ -14,24 +15,8 @@ constexpr duration longest_turn{2'000};
 /// Clocks run wrong by at most this share; owners of leases know (client.cpp).
 constexpr double worst_drift = 0.05;
 
-/// Reads what the disk has of a slot.
-class disk_values final : public store::value_reader {
-public:
-  explicit disk_values(std::shared_ptr<const store::slot_image> state) : state_{std::move(state)} {}
-
-  std::string read(const store::entry& row) const override {
-    for (const auto& each : state_->entries)
-      if (each.table() == row.table && each.key() == row.key && each.version() == row.version)
-        return std::string{each.value()};
-    throw store::value_lost{"the disk does not have '" + row.key + "' of revision " + std::to_string(row.version)};
-  }
-  std::shared_ptr<const value_reader> frozen() const override {
-    return std::make_shared<disk_values>(std::make_shared<const store::slot_image>(*state_));
-  }
-
-private:
-  std::shared_ptr<const store::slot_image> state_;
-};
+/// Of rows, by the lives of processes: none that need not be there, some, and all.
+constexpr std::size_t memories[] = {0, 0, 1000, ~std::size_t{0}};
 
 } // namespace
 
@@ -55,18 +40,19 @@ void node::start() {
   paused_ = turn_ends_ = false;
   backlog_.clear();
   disk_.broken = false;
+  unflushed_.clear();
+  memory_bytes_ = memories[world_.rolls.below(std::size(memories))];
+  auto recovered = disk_.recover(memory_bytes_);
+  if (!recovered)
+    return world_.must.violation(name_ + " does not start: " + recovered.error().message);
+  last_applied_ = recovered->state.at;
   try {
-    auto recovered = disk_.durable();
-    // The disk outlives the process, and what it has changes in its place.
-    recovered.state.image.values = std::make_shared<disk_values>(
-        std::shared_ptr<const store::slot_image>{std::shared_ptr<void>{}, &disk_.durable().state.image});
     process_ =
         std::make_unique<store::replica>(store::slot_id{0}, store::member{name_, disk_.incarnation}, options_,
-                                         std::move(recovered), epochs_, std::make_shared<store::catch_up_turns>(1));
+                                         std::move(*recovered), epochs_, std::make_shared<store::catch_up_turns>(1));
   } catch (const std::exception& bug) {
     return world_.must.violation(name_ + " does not start: " + bug.what());
   }
-  last_applied_ = disk_.durable().state.at;
   world_.log(name_ + " starts with its log up to " + sim::name(process_->log().last()));
   // As a real one: what the ring says first, then what was decided.
   auto early = placement_;
@@ -208,9 +194,8 @@ void node::step(store::replica_event event) {
     if (const auto* message = std::get_if<store::replica_message>(&event))
       process_->hear(message->from.node);
     process_->take(event);
-    // Memory holds nothing that it need not: every run reads from the disk, too.
-    if (std::holds_alternative<store::flushed_event>(event))
-      process_->trim(0);
+    if (std::holds_alternative<store::tick_event>(event))
+      process_->trim(memory_bytes_);
   } catch (const std::exception& bug) {
     world_.must.violation(name_ + ": " + bug.what());
     return crash();
@@ -247,6 +232,7 @@ void node::end_turn() {
     world_.must.violation(name_ + ": " + bug.what());
     return crash();
   }
+  gather_changes(actions);
   for (auto& action : actions)
     if (life == life_)
       carry_out(action);
@@ -254,6 +240,16 @@ void node::end_turn() {
     for (auto& [other, rounds] : rounds_)
       if (const auto asked = rounds.ask())
         world_.ask_to_confirm(number_, other, *asked);
+}
+
+void node::gather_changes(const std::vector<store::replica_action>& actions) {
+  for (const auto& action : actions)
+    if (const auto* applied = std::get_if<store::apply_action>(&action))
+      unflushed_.emplace_back(applied->write).at = applied->at;
+    else if (std::holds_alternative<store::install_action>(action))
+      unflushed_.clear();
+  if (!unflushed_.empty())
+    process_->add_tallies(unflushed_.back().mutations);
 }
 
 void node::write(sim_disk::write what, std::function<store::replica_event()> then) {
@@ -278,10 +274,18 @@ void node::carry_out(store::replica_action& action) {
   if (auto* written = std::get_if<store::write_action>(&action)) {
     const auto id = written->write;
     write(std::move(*written), [id] { return store::written_event{id}; });
+  } else if (auto* part = std::get_if<store::stage_action>(&action)) {
+    const auto staged = [this, id = part->stage, last = part->last] {
+      return store::staged_event{id, last ? disk_.staged_rows() : nullptr};
+    };
+    write(std::move(*part), staged);
   } else if (auto* installed = std::get_if<store::install_action>(&action)) {
     const auto id = installed->write;
-    last_applied_ = installed->state->at;
-    write(std::move(*installed), [id] { return store::written_event{id}; });
+    if (const auto next = world_.must.committed_at(installed->at.index + 1); next && disk_.holds(*next))
+      world_.must.violation(name_ + " has the committed entry " + sim::name(*next) +
+                            ", and goes back to a snapshot before it");
+    last_applied_ = installed->at;
+    write(*installed, [id] { return store::written_event{id}; });
   } else if (auto* applied = std::get_if<store::apply_action>(&action)) {
     last_applied_ = applied->at;
     // Several entries may have been applied in this step: only the last one's state can still be looked at.
@@ -338,16 +342,14 @@ void node::tick() {
 }
 
 void node::flush_later() {
-  world_.time.after(
-      world_.rolls.between(duration{200'000}, duration{3'000'000}), if_alive([this] {
-        if (!paused_ && process_->role() != store::replica_role::failed) {
-          auto now = process_->committed();
-          now.image.warm();
-          auto state = std::make_shared<const store::snapshot>(std::move(now));
-          write(sim_disk::flush{state}, [state] { return store::flushed_event{state->at.index, state->image.index}; });
-        }
-        flush_later();
-      }));
+  world_.time.after(world_.rolls.between(duration{200'000}, duration{3'000'000}), if_alive([this] {
+                      if (!paused_ && !turn_ends_ && process_->role() != store::replica_role::failed &&
+                          !unflushed_.empty()) {
+                        const store::flushed_event done{unflushed_.back().at.index, unflushed_.back().index};
+                        write(sim_disk::flush{std::exchange(unflushed_, {})}, [done] { return done; });
+                      }
+                      flush_later();
+                    }));
 }
 
 } // namespace glocal::sim

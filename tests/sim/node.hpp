@@ -91,6 +91,7 @@ private:
   void soon(std::function<void()> what);
   void end_turn_soon();
   void end_turn();
+  void gather_changes(const std::vector<store::replica_action>& actions);
   void carry_out(store::replica_action& action);
   void write(sim_disk::write what, std::function<store::replica_event()> then);
   void tick();
@@ -128,6 +129,10 @@ private:
   std::map<store::request_id, question> asked_;
   std::map<store::subscription_id, records_callback> watchers_;
   store::log_position last_applied_;
+  /// Committed, and not with the disk yet.
+  std::vector<store::slot_write> unflushed_;
+  /// Of rows, in this life.
+  std::size_t memory_bytes_ = 0;
 };
 
 } // namespace glocal::sim

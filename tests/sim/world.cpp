@@ -24,10 +24,11 @@ std::string describe(const store::replica_message& message) {
              std::to_string(body.match);
     }
     std::string operator()(const store::snapshot_message& body) const {
-      return "snapshot " + name(body.at) + " part " + std::to_string(body.part) + (body.last ? " last" : "");
+      return "snapshot " + name(body.at) + " transfer " + std::to_string(body.transfer) + " part " +
+             std::to_string(body.part) + (body.last ? " last" : "");
     }
     std::string operator()(const store::snapshot_reply& body) const {
-      return "snapshot " + name(body.at) + " wants part " + std::to_string(body.next);
+      return "transfer " + std::to_string(body.transfer) + " wants part " + std::to_string(body.next);
     }
     std::string operator()(const store::join_message&) const { return "let me join"; }
     std::string operator()(const store::take_over_message&) const { return "take over"; }
@@ -74,7 +75,6 @@ world::world(const settings& what)
   around_.options.watches.history_changes = 60;
   around_.options.catch_up_bytes = 20'000;
   around_.options.swept_rows = 1;
-  around_.options.smallest_cold = 0;
   around_.options.message_entries = 16;
   around_.options.message_bytes = 1500;
   around_.log = [this](const std::string& text) {
@@ -149,7 +149,7 @@ outcome world::run() {
   outcome out;
   try {
     play();
-  } catch (const store::value_lost& lost) { // where the checks read it, not a replica
+  } catch (const store::rows_lost& lost) { // where the checks read it, not a replica
     must_.violation(lost.what());
   }
   judge(out);

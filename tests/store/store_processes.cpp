@@ -207,9 +207,9 @@ std::string store_processes::state(std::size_t node, const std::string& key, con
   return all.empty() ? std::string{} : all.front();
 }
 
-std::size_t store_processes::value_bytes(std::size_t node) const {
+std::size_t store_processes::memory_bytes(std::size_t node) const {
   std::size_t out = 0;
-  for (const auto& shard : states(node, "value_bytes", "store shard"))
+  for (const auto& shard : states(node, "memory_bytes", "store shard"))
     out += std::stoul(shard);
   return out;
 }

@@ -32,7 +32,7 @@ struct store_processes_options {
   std::vector<std::string> etcd{};
   /// Links between nodes lead over relays, and can be cut.
   bool relays = false;
-  /// Of values in a node's memory; 0: as glocald likes it.
+  /// Of rows in a node's memory; 0: as glocald likes it.
   std::size_t memory_mib = 0;
   /// Of memory that each node takes when it starts.
   std::size_t reserve_mib = 0;
@@ -81,8 +81,8 @@ public:
   [[nodiscard]] const child_process& at(std::size_t node) const { return *processes_.at(node); }
   /// Slots whose primary it is; none when it does not answer.
   [[nodiscard]] std::size_t primaries(std::size_t node) const;
-  /// Of values that a node has in memory; 0 when it does not answer.
-  [[nodiscard]] std::size_t value_bytes(std::size_t node) const;
+  /// Of rows that a node has in memory; 0 when it does not answer.
+  [[nodiscard]] std::size_t memory_bytes(std::size_t node) const;
   /// The others serve all slots, and none of these has it for a member. It is not asked itself.
   [[nodiscard]] bool is_left_out(std::size_t node) const;
   /// The sum of all slots' epochs.

@@ -152,10 +152,9 @@ TEST_CASE("a state that is larger than memory is served, survives its nodes, and
       REQUIRE(each.ok());
   }
   const auto fits = [&](std::size_t node) {
-    // Besides what was written last: the engine takes 64 MiB at a time. All of it would be 152.
     cluster.await(patience, "a node keeps too much in memory", [&] {
-      const auto kept = cluster.value_bytes(node);
-      return kept > 0 && kept <= 2 * memory_mib << 20;
+      const auto kept = cluster.memory_bytes(node);
+      return kept > 0 && kept <= memory_mib << 20;
     });
   };
   const auto check_all = [&] {
