@@ -73,16 +73,15 @@ struct ReplicaMessage {
       last     @7 :Bool;
       entries  @8 :List(Store.Entry);
       leases   @9 :List(LeaseRecord);   # all of them come before the first entry
-      transfer @15 :UInt64;             # from 1 on; parts of two transfers do not go together
+      transfer @10 :UInt64;             # from 1 on; parts of two transfers do not go together
     }
     snapshotReply :group {
-      unused   @10 :Position;
-      next     @11 :UInt32;
-      transfer @16 :UInt64;
+      transfer @11 :UInt64;
+      next     @12 :UInt32;
     }
-    join     @12 :Void;
-    takeOver @13 :Void;
-    stale    @14 :Void;
+    join     @13 :Void;
+    takeOver @14 :Void;
+    stale    @15 :Void;
   }
 }
 

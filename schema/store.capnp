@@ -48,6 +48,7 @@ struct BatchReply {
     error   @1 :UInt8;
   }
   faults @2 :List(SlotFault);
+  cut    @3 :UInt32;    # so many of the last results are without the values that they found: the frame had no room
 }
 
 struct SlotFault {

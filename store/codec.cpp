@@ -52,10 +52,15 @@ bytes encode(std::span<const operation_view> value) {
 }
 
 bytes encode(const expected<batch_answer, store_error>& value) {
-  std::size_t payload = 0;
-  if (value)
-    for (const auto& result : value->results)
-      payload += result.found && result.with_value ? result.found.value().size() : 0;
+  static_assert(limits::value_bytes <= limits::batch_bytes, "the first result is whole");
+  std::size_t payload = 0, whole = 0;
+  for (; value && whole < value->results.size(); ++whole) {
+    const auto& result = value->results[whole];
+    const auto size = result.found && result.with_value ? result.found.value().size() : 0;
+    if (payload + size > limits::batch_bytes)
+      break;
+    payload += size;
+  }
   message_builder message{value ? value->results.size() + value->faults.size() : 0, payload, 8};
   auto root = message.initRoot<wire::BatchReply>();
   if (!value) {
@@ -70,6 +75,7 @@ bytes encode(const expected<batch_answer, store_error>& value) {
       faults[i].setPrimary(data_of(value->faults[i].primary));
     }
   }
+  root.setCut(static_cast<std::uint32_t>(value->results.size() - whole));
   auto list = root.initResults(static_cast<unsigned>(value->results.size()));
   for (unsigned i = 0; i < list.size(); ++i) {
     const auto& result = value->results[i];
@@ -78,7 +84,7 @@ bytes encode(const expected<batch_answer, store_error>& value) {
       continue;
     auto row = list[i].initEntry();
     row.setTable(static_cast<std::uint8_t>(result.found.table()));
-    if (result.with_value)
+    if (result.with_value && i < whole)
       row.setValue(data_of(result.found.value()));
     row.setVersion(result.found.version());
     row.setLease(result.found.lease());
@@ -243,6 +249,9 @@ expected<node_batch_reply, store_error> decode_batch_reply(byte_view in) {
     out.results.reserve(read_size(list, limits::batch_operations));
     for (const auto result : list)
       out.results.push_back(read_result(result));
+    out.cut = root.getCut();
+    if (out.cut != 0 && out.cut >= out.results.size())
+      throw refused{store_error::invalid};
     const auto faults = root.getFaults();
     out.faults.reserve(read_size(faults, limits::slots));
     for (const auto fault : faults)

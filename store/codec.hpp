@@ -51,11 +51,14 @@ struct slot_fault {
 struct batch_outcome {
   std::vector<op_result> results;
   std::vector<slot_fault> faults{};
+  /// So many of the last results are without the values that they found. Never the first.
+  std::uint32_t cut = 0;
 
   bool operator==(const batch_outcome&) const = default;
 };
 using node_batch_reply = expected<batch_outcome, store_error>;
-/// The same as a node has it. The client knows the keys, and what it has written: they are not sent.
+/// The same as a node has it. The client knows the keys, and what it has written: they are not sent. Nor are
+/// values beyond limits::batch_bytes (batch_outcome::cut).
 struct batch_answer {
   struct result : row_result {
     bool with_value = true;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <iterator>
+#include <set>
+#include <tuple>
 #include <utility>
 
 namespace glocal::actors {
@@ -16,6 +18,8 @@ namespace {
 /// node. Rounds of fewer make groups that logs sync by the beat, and would often miss one.
 constexpr std::size_t few_operations = 30, small_flights = 3;
 constexpr auto silence = request_round::longest;
+/// Of the values that one call finds: 4,096 keys could else ask for a gigabyte.
+constexpr std::size_t most_found_bytes = std::size_t{16} << 20;
 
 /// What a transport error means to a caller of the store, and whether the request may have been carried out.
 struct failed_attempt {
@@ -49,6 +53,10 @@ const std::string* wanted_value(const store::operation& op) {
   if (const auto* set = std::get_if<store::compare_and_set_op>(&op))
     return &set->value;
   return nullptr;
+}
+
+bool has_changed_row(const store::operation& op, const store::op_result& result) {
+  return result.ok() && !std::holds_alternative<store::get_op>(op);
 }
 
 /// A store node sends back neither the key nor what a write has written.
@@ -308,19 +316,37 @@ void store_client::land(std::size_t node, const flight& items, const runtime::wi
   for (const auto& fault : outcome.faults)
     elsewhere[fault.slot] = {fault.why,
                              fault.why == store_error::unavailable && redirect(fault.slot, node, fault.primary)};
+  const auto whole = items->size() - outcome.cut;
+  find_overtaken(std::span{*items}.subspan(whole), std::span{outcome.results}.subspan(whole));
   for (std::size_t i = 0; i < items->size(); ++i) {
     auto& one = (*items)[i];
-    const auto fault = elsewhere.find(one.slot);
-    if (fault == elsewhere.end()) {
-      finish(std::move(one), std::move(outcome.results[i]), node);
-      continue;
+    auto& result = outcome.results[i];
+    if (const auto fault = elsewhere.find(one.slot); fault != elsewhere.end()) {
+      one.repeated |= fault->second.why == store_error::timeout;
+      again(std::move(one), fault->second.why, fault->second.at_once);
+    } else if (i < whole || !result.found || has_changed_row(one.op, result)) {
+      finish(std::move(one), std::move(result), node);
+    } else if (one.is_overtaken || one.owner->found_bytes > most_found_bytes) {
+      fail(one, store_error::too_large);
+    } else {
+      line_up(std::move(one));
     }
-    one.repeated |= fault->second.why == store_error::timeout;
-    again(std::move(one), fault->second.why, fault->second.at_once);
   }
   for (auto* each : parts_)
     answer_part(*each);
   parts_.clear();
+}
+
+void store_client::find_overtaken(std::span<item> items, std::span<const store::op_result> results) {
+  std::set<std::tuple<const call*, store::table, std::string_view>> changed;
+  for (auto i = items.size(); i-- > 0;) {
+    auto& one = items[i];
+    const std::tuple<const call*, store::table, std::string_view> row{one.owner, table_of(one.op), key_of(one.op)};
+    if (has_changed_row(one.op, results[i]))
+      changed.insert(row);
+    else
+      one.is_overtaken = changed.contains(row);
+  }
 }
 
 void store_client::crash(std::size_t node, const flight& items, store_error why, bool may_have_happened) {
@@ -372,9 +398,11 @@ void store_client::finish(item&& one, store::op_result result, std::size_t node)
   }
   if (result.code == store::op_code::no_such_lease && !one.regranted && fresh(lease_of(one.op)))
     return regrant(std::move(one), node);
-  if (result.found)
-    complete(result, one.op);
   auto& owner = *one.owner;
+  if (result.found) {
+    owner.found_bytes += result.found->value.size();
+    complete(result, one.op);
+  }
   if (!owner.who.in_parts) {
     owner.results[one.place] = std::move(result);
     return settle(owner);
@@ -425,6 +453,7 @@ void store_client::settle(call& done) {
 void store_client::put_back(call& done) {
   done.who = {};
   done.results.clear();
+  done.found_bytes = 0;
   done.fault.reset();
   idle_calls_.push_back(&done);
 }

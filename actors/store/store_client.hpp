@@ -12,7 +12,8 @@
 // value reports success, and where entries are changed, timeout if it finds another: it may have been there first. A
 // plain put or erase may happen twice so; where that matters, compare and set. Volatile tables are not retried: their
 // writers repeat themselves anyway, and an old value must not overtake a newer one. Order is kept per caller and store
-// node while nothing is retried.
+// node while nothing is retried. What found a value for which the answer had no room has changed nothing, and is asked
+// again.
 //
 // Files: store_client.cpp; store_client_routes.cpp (where slots are); store_client_leases.cpp.
 
@@ -33,6 +34,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <vector>
 
 namespace glocal::actors {
@@ -80,6 +82,8 @@ private:
     /// Of a caller that is answered in parts: which operations `results` are of. It has not been told of them yet.
     std::vector<std::uint32_t> places;
     std::size_t open = 0;
+    /// Of values among `results`.
+    std::size_t found_bytes = 0;
     std::optional<store::store_error> fault;
     store::timestamp started, deadline;
   };
@@ -95,6 +99,8 @@ private:
     std::uint8_t redirects = 0;
     /// Its lease was granted once more at a node that did not know it.
     bool regranted = false;
+    /// A later operation of its call has changed its row: to ask again would not be in their order.
+    bool is_overtaken = false;
   };
   /// Where a slot's primary is thought to be.
   struct route {
@@ -138,6 +144,7 @@ private:
   void tell(const caf::actor& who, store_messages::executed_all replies);
   void send_flight(std::size_t node);
   void land(std::size_t node, const flight& items, const runtime::wire_message& reply);
+  static void find_overtaken(std::span<item> items, std::span<const store::op_result> results);
   void crash(std::size_t node, const flight& items, store::store_error why, bool may_have_happened);
   /// Tries an operation again, at once or after a pause, unless its caller's time is over.
   void again(item&& one, store::store_error why, bool at_once);

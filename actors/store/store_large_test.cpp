@@ -149,3 +149,46 @@ TEST_CASE_METHOD(fixture, "a renewal that was on its way when its lease ended sa
   REQUIRE(value(table::flows, keys[0]).empty());
   CHECK(said == store::store_error::no_such_lease);
 }
+
+// All who were in one request were told too_large, also those whose writes had happened.
+TEST_CASE_METHOD(fixture, "callers who together find more than a frame holds all get their answers") {
+  const auto keys = keys_of(0, table::user, 21);
+  const auto value_of = [](std::size_t i) { return std::string(200'000, static_cast<char>('a' + i)); };
+  for (std::size_t i = 0; i < 20; ++i)
+    fill(table::user, {keys[i]}, value_of(i));
+  std::vector<std::optional<store::batch_reply>> replies;
+  const auto ask_together = [&](const std::vector<store::batch>& calls) {
+    replies.assign(calls.size(), std::nullopt);
+    for (std::size_t i = 0; i < calls.size(); ++i)
+      user->execute(calls[i], [&replies, i](store::batch_reply reply) { replies[i] = std::move(reply); });
+    for (sim.run(); !std::ranges::all_of(replies, [](const auto& reply) { return reply.has_value(); });)
+      sim.advance(1ms);
+  };
+  store::batch gets;
+  for (std::size_t i = 0; i < 20; ++i)
+    gets.push_back(store::get_op{table::user, keys[i]});
+
+  SECTION("reads, a write that loses and one that wins") {
+    ask_together({gets,
+                  {store::put_if_absent_op{table::user, keys[3], "loses"}},
+                  {store::put_if_absent_op{table::user, keys[20], "wins"}}});
+    for (const auto& reply : replies)
+      REQUIRE(*reply);
+    for (std::size_t i = 0; i < 20; ++i)
+      CHECK(((**replies[0])[i].found->value == value_of(i)));
+    CHECK((**replies[1])[0].code == store::op_code::conflict);
+    CHECK(((**replies[1])[0].found->value == value_of(3)));
+    CHECK((**replies[2])[0].ok());
+  }
+  SECTION("but no read finds what its own call wrote after it") {
+    gets.push_back(store::put_op{table::user, keys[19], "later"});
+    ask_together({gets});
+    REQUIRE_FALSE(*replies[0]);
+    CHECK(replies[0]->error() == store::store_error::too_large);
+  }
+  SECTION("and one call finds no more than 16 MiB") {
+    ask_together({store::batch(100, gets.front())});
+    REQUIRE_FALSE(*replies[0]);
+    CHECK(replies[0]->error() == store::store_error::too_large);
+  }
+}

@@ -81,6 +81,31 @@ TEST_CASE_METHOD(small_memory, "a node that restarts, and one with an empty disk
   check_all();
 }
 
+TEST_CASE_METHOD(small_memory, "keys leave memory too, and their rows still go with their lease after a restart") {
+  constexpr std::size_t flows = 4000;
+  constexpr store::lease_id lease = 7;
+  REQUIRE_FALSE(probe.grant(lease, 1h));
+  for (std::size_t i = 0; i < flows; i += 100) {
+    store::batch some;
+    while (some.size() < 100)
+      some.push_back(store::put_if_absent_op{table::flows, key(i + some.size()), "", lease});
+    REQUIRE(probe.execute(std::move(some)));
+  }
+  sim.advance(engine_actor::flush_after + 10s);
+  CHECK(sum("store shard", "memory_bytes") <= 3 * memory_bytes);
+  CHECK(sum("store slot", "cold") > 2 * flows);
+  const auto keys = sum("store slot", "keys");
+  kill("s1");
+  start("s1");
+  await_whole();
+  CHECK(sum("store slot", "keys") == keys);
+  CHECK(op(store::put_if_absent_op{table::flows, key(7), "mine"})->code == store::op_code::conflict);
+  REQUIRE_FALSE(probe.revoke(lease));
+  CHECK(op(store::get_op{table::flows, key(8)})->code == store::op_code::not_found);
+  sim.advance(10s);
+  CHECK(sum("store slot", "keys") == keys - 3 * flows);
+}
+
 TEST_CASE_METHOD(small_memory, "rows that the disk can't read take the node out, and the others go on") {
   hosts.at(primary_of(table::user, key(3))).disks.state->unreadable = true;
   check_all();

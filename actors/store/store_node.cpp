@@ -386,11 +386,7 @@ void store_node::finish_part(store::request_id part, store::slot_id slot, batch_
     settings_.meters->record(slot, joined.kinds[part - batch->first], now() - joined.came);
   if (--joined.open > 0)
     return;
-  auto reply = frame(frame_kind::batch_reply, node_answer{std::move(joined.answer)});
-  // A batch of reads may ask for more than a frame carries.
-  if (reply.view().size() > runtime::max_body_bytes)
-    reply = batch_refusal(store_error::too_large);
-  joined.promise.deliver(std::move(reply));
+  joined.promise.deliver(frame(frame_kind::batch_reply, node_answer{std::move(joined.answer)}));
   batches_.erase(batch);
 }
 
