@@ -6,7 +6,7 @@
 //   bench_switch --json                                 the table of cases, as JSON
 //   bench_switch --latency                              how long packets take at 80 % of the peak (latency.hpp)
 //
-// What is compared are ratios of one run. Huge pages (sysctl vm.nr_hugepages=2048) are used where there are any.
+// What is compared are ratios of one run. Huge pages (sysctl vm.nr_hugepages=4096) are used where there are any.
 
 #include "benchmarks/bench_switch/environment.hpp"
 #include "benchmarks/bench_switch/latency.hpp"
@@ -353,6 +353,13 @@ int main(int argc, char** argv) {
           if ((wanted.exact == (exact_match ? "off" : "on")) || (wanted.overlay == (encapsulates ? "off" : "on")))
             continue;
           auto result = measure(wanted, each, rules, ports, *buffers, others, exact_match, encapsulates);
+          if (others.testpmd.has_failed() || others.openvswitch.has_failed()) {
+            std::fprintf(stderr, "bench_switch: a peer does not run%s\n",
+                         bench::has_huge_pages() ? "; all cases take 4096 huge pages (sysctl vm.nr_hugepages), or none"
+                                                 : "");
+            std::filesystem::remove_all(scratch);
+            return 4;
+          }
           result.frame_bytes = frame_bytes;
           rows.push_back(result);
           if (!wanted.as_json)

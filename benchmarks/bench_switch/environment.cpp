@@ -12,7 +12,8 @@
 namespace glocal::bench {
 
 bool has_huge_pages() {
-  return dataplane::expected_page_kind() == dataplane::page_kind::huge_tlb;
+  static const bool has = dataplane::expected_page_kind() == dataplane::page_kind::huge_tlb;
+  return has;
 }
 
 bool start_environment(unsigned core, std::size_t megabytes) {

@@ -5,6 +5,7 @@
 
 namespace glocal::bench {
 
+/// As it was at the first call: peers get the same kind of memory, or none, also when this process has taken all.
 [[nodiscard]] bool has_huge_pages();
 
 /// Starts it on the processor `core`. False when it can't; DPDK said why. Once a process.

@@ -13,7 +13,12 @@ constexpr std::size_t openvswitch_buffers = 262'144 - 2 * spare_buffers;
 
 } // namespace
 
-peer::peer(const std::vector<std::string>& arguments) {
+std::size_t buffer_memory_mb(std::size_t packets) {
+  const std::size_t each = has_huge_pages() ? 2'560 : 4'096; // DPDK lets no buffer cross the end of a page
+  return (packets + spare_buffers) * each / (1 << 20) + 128;
+}
+
+peer::peer(const std::vector<std::string>& arguments) : is_wanted_{true} {
   std::vector<std::string> words{"python3", PEERS_SCRIPT};
   words.insert(words.end(), arguments.begin(), arguments.end());
   if (has_huge_pages())

@@ -12,9 +12,7 @@ namespace glocal::bench {
 /// Besides a buffer for each packet of the pcap, which net_pcap keeps.
 inline constexpr std::size_t spare_buffers = 16'384;
 /// Megabytes for so many packets and the spare ones.
-[[nodiscard]] constexpr std::size_t buffer_memory_mb(std::size_t packets) {
-  return (packets + spare_buffers) * 2'560 / (1 << 20) + 128;
-}
+[[nodiscard]] std::size_t buffer_memory_mb(std::size_t packets);
 
 class peer {
 public:
@@ -27,6 +25,8 @@ public:
   /// packets. Takes 15 s, until its tables have settled.
   [[nodiscard]] static peer openvswitch(const std::string& pcap, std::size_t flows, const std::string& openflow);
 
+  /// It was to run, and did not start or has ended; it has said why.
+  [[nodiscard]] bool has_failed() const noexcept { return is_wanted_ && !process_; }
   /// Lets it forward for so long. @return Mpps; 0 when there is none, or it has ended.
   [[nodiscard]] double forward(double seconds);
 
@@ -34,6 +34,7 @@ private:
   explicit peer(const std::vector<std::string>& arguments);
 
   std::unique_ptr<test::child_process> process_;
+  bool is_wanted_ = false;
 };
 
 } // namespace glocal::bench

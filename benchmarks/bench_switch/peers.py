@@ -6,6 +6,7 @@ for each line of its input, a time in seconds, it forwards that long and says ho
 sent. So whoever compares can let everybody take turns. It ends with its input.
 """
 import argparse
+import contextlib
 import os
 import pathlib
 import re
@@ -99,10 +100,12 @@ class openvswitch:
         self.run("ovsdb-tool", "create", self.home / "conf.db", SCHEMA)
         self.spawn("ovsdb-server", self.home / "conf.db", f"--remote=punix:{self.home}/db.sock")
         self.await_socket("db.sock")
-        memory = "--in-memory --single-file-segments" if given.huge_pages else "--no-huge --no-shconf"
+        # Without --legacy-mem it adds --in-memory, which DPDK refuses with --no-huge. A small page holds one buffer.
+        memory = "--in-memory --single-file-segments -m 1024" if given.huge_pages else \
+            "--no-huge --no-shconf --legacy-mem -m 1536"
         self.configure("--no-wait", "set", "Open_vSwitch", ".", "other_config:dpdk-init=true",
                        "other_config:dpdk-lcore-mask=0x1", "other_config:pmd-cpu-mask=0x2",
-                       f'other_config:dpdk-extra="--no-pci --no-telemetry {memory} -m 1024"')
+                       f'other_config:dpdk-extra="--no-pci --no-telemetry {memory}"')
         self.spawn(SWITCH, f"unix:{self.home}/db.sock", "--log-file")
         self.worker = self.daemons[-1]
         self.configure("--timeout=60", "add-br", "br0", "--", "set", "bridge", "br0", "datapath_type=netdev",
@@ -132,10 +135,16 @@ class openvswitch:
         sys.exit(f"openvswitch: {name} did not appear: {(self.home / 'daemons.log').read_text()[-2000:]}")
 
     def run(self, *command):
-        done = subprocess.run([*map(str, command)], env=self.env, capture_output=True, text=True)
-        if done.returncode != 0:
-            sys.exit(f"openvswitch: {command[0]}: {done.stderr.strip()[-2000:]}")
-        return done.stdout
+        with subprocess.Popen([*map(str, command)], env=self.env, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+                              text=True) as tool:
+            while all(daemon.poll() is None for daemon in self.daemons):
+                with contextlib.suppress(subprocess.TimeoutExpired):
+                    said, complaint = tool.communicate(timeout=1)
+                    if tool.returncode != 0:
+                        sys.exit(f"openvswitch: {command[0]}: {complaint.strip()[-2000:]}")
+                    return said
+            tool.kill()  # it would wait for the daemon for a minute, and not say why
+        sys.exit(f"openvswitch has ended: {(self.home / 'daemons.log').read_text()[-600:]}")
 
     def configure(self, *words):
         return self.run("ovs-vsctl", f"--db=unix:{self.home}/db.sock", *words)
