@@ -17,10 +17,10 @@
 #include <array>
 #include <cstdint>
 #include <memory>
-#include <ranges>
 #include <set>
 #include <span>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace glocal::store {
@@ -58,11 +58,11 @@ public:
   void erase(const row& gone);
   [[nodiscard]] std::size_t size() const noexcept { return places_.size(); }
 
-  /// Pointers to the rows from key `from` on, in order, until one comes or goes. Cost: O(log rows), and as much for
-  /// each that is new since the last time.
+  /// Begin and end of the rows from key `from` on, in order, until one comes or goes. Cost: O(log rows), and as much
+  /// for each that is new since the last time.
   [[nodiscard]] auto ascending(std::string_view from) const {
     sort_fresh();
-    return std::ranges::subrange{order_.lower_bound(from), order_.end()};
+    return std::pair{order_.lower_bound(from), order_.end()};
   }
   /// All rows, in no order.
   template <class Visit>

@@ -175,11 +175,12 @@ void slot_table::scan(table in, std::string_view prefix, std::string_view after,
   const auto from = after.empty() || after < prefix ? std::string{prefix} : key_after(after);
   if (!from.starts_with(prefix))
     return;
-  auto left = rows_of(in).memory.ascending(from);
+  const auto in_memory = rows_of(in).memory.ascending(from);
+  auto next = in_memory.first;
   bool goes_on = true;
   const auto visit_memory = [&](const auto& is_due) {
-    for (; goes_on && !left.empty() && is_due(left.front()->now.key()); left.advance(1))
-      goes_on = visit(left.front()->now);
+    for (; goes_on && next != in_memory.second && is_due((*next)->now.key()); ++next)
+      goes_on = visit((*next)->now);
   };
   if (rows_of(in).cold > 0)
     stored_->scan(in, prefix, from, [&](const shared_entry& row) {
