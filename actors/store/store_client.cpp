@@ -181,6 +181,7 @@ void store_client::line_up(item&& one) {
     to.queue.back().items->reserve(to.usual);
   }
   to.queue.back().bytes += bytes;
+  to.queue.back().has_writes |= !std::holds_alternative<store::get_op>(one.op);
   to.queue.back().items->push_back(std::move(one));
 }
 
@@ -233,14 +234,17 @@ void store_client::tell(const caf::actor& who, messages::executed_all replies) {
   request(who, caf::infinite, std::move(replies)).then(go_on, [go_on](const caf::error&) { go_on(); });
 }
 
-/// Who has begun to goes on with fewer: each change costs a sync.
-bool store_client::goes_in_rounds() const {
-  return round_.is_open(now()) || open_operations_ > (round_.is_recent(now()) ? few_operations / 3 : few_operations);
+/// Who has begun to goes on with fewer: each change costs a sync. Reads need none: in rounds, client and nodes took
+/// turns and were idle a third of the time.
+bool store_client::goes_in_rounds(const lane::waiting_flight& next) const {
+  if (round_.is_recent(now()))
+    return round_.is_open(now()) || (next.has_writes && open_operations_ > few_operations / 3);
+  return next.has_writes && open_operations_ > few_operations;
 }
 
 bool store_client::may_send(std::size_t node) const {
   const auto& to = lanes_[node];
-  if (to.flights < small_flights && !goes_in_rounds())
+  if (to.flights < small_flights && !goes_in_rounds(to.queue.front()))
     return true;
   if (to.flights > 0)
     return to.flights < settings_.max_flights && now() - to.sent >= silence;
@@ -249,6 +253,7 @@ bool store_client::may_send(std::size_t node) const {
 
 void store_client::send_flight(std::size_t node) {
   auto& lane = lanes_[node];
+  const bool is_in_round = goes_in_rounds(lane.queue.front());
   const auto items = std::move(lane.queue.front().items);
   lane.queue.pop_front();
   const auto begun = now();
@@ -270,7 +275,7 @@ void store_client::send_flight(std::size_t node) {
   ++lane.flights;
   lane.usual = items->size();
   lane.sent = begun;
-  const auto ticket = goes_in_rounds() ? round_.ask(node, begun) : request_round::ticket{};
+  const auto ticket = is_in_round ? round_.ask(node, begun) : request_round::ticket{};
   ++frames_;
   runtime::request(
       this, transport_, address_of(node),

@@ -116,6 +116,7 @@ private:
     struct waiting_flight {
       flight items;
       std::size_t bytes = 0;
+      bool has_writes = false;
     };
     std::deque<waiting_flight> queue;
     /// Of the last flight: the next one has hardly more.
@@ -140,7 +141,7 @@ private:
   void line_up(item&& one);
   void flush();
   [[nodiscard]] bool may_send(std::size_t node) const;
-  [[nodiscard]] bool goes_in_rounds() const;
+  [[nodiscard]] bool goes_in_rounds(const lane::waiting_flight& next) const;
   void tell(const caf::actor& who, store_messages::executed_all replies);
   void send_flight(std::size_t node);
   void land(std::size_t node, const flight& items, const runtime::wire_message& reply);
