@@ -15,9 +15,9 @@ TEST_CASE("an edge tells its switch what is attached, whom to trust and which ru
   REQUIRE_FALSE(mappings.empty());
   CHECK(mappings.back().table->lookup(0, *parse_ip("10.1.0.7"))->is_local());
   CHECK(mappings.back().table->lookup(0, *parse_ip("203.0.113.9"))->rloc == parse_ip("172.16.4.2").value());
-  const auto trusted = w.fast_path.all<dataplane::set_known_rlocs>().back().rlocs;
-  CHECK(std::count(trusted.begin(), trusted.end(), rloc_of_dc) == 1);
-  CHECK(std::count(trusted.begin(), trusted.end(), *parse_ip("172.16.4.2")) == 1);
+  const auto trusted = w.fast_path.all<dataplane::set_known_rlocs>().back().table;
+  CHECK(trusted->lookup(0, rloc_of_dc) != nullptr);
+  CHECK(trusted->lookup(0, *parse_ip("172.16.4.2")) != nullptr);
   // And its own attachment is global state.
   const auto own =
       w.execute(store::get_op{store::table::mappings, model::keys::mapping(0, *parse_prefix("10.1.0.0/24"))});

@@ -25,19 +25,18 @@ constexpr std::chrono::milliseconds grant_pause{500};
 /// Three renewals per ttl: two may be lost.
 constexpr int renewals_per_ttl = 3;
 
-/// What the xTR found out elsewhere is asked for again; what is attached here is known to nobody else.
-bool hangs_on_flows_lease(const model::eid_mapping& mapping) {
-  return mapping.registration.has_value();
-}
-
 } // namespace
 
 edge_controller::edge_controller(caf::actor_config& config, edge_controller_settings settings, caf::actor supervisor,
                                  caf::actor store_client, std::shared_ptr<runtime::directory> directory)
-    : runtime::observed_actor{config, "edge controller", edge_names::controller(settings.node)},
-      settings_{std::move(settings)}, supervisor_{std::move(supervisor)}, store_client_{store_client},
-      directory_{std::move(directory)}, store_{*this, std::move(store_client)}, mappings_{settings_.mappings},
-      eid_lease_{hash_text("EIDs", settings_.lease) | 1} {}
+    : runtime::observed_actor{config, "edge controller", edge_names::controller(settings.node)}, settings_{std::move(
+                                                                                                     settings)},
+      supervisor_{std::move(supervisor)}, store_client_{store_client}, directory_{std::move(directory)},
+      store_{*this, std::move(store_client)}, eid_lease_{hash_text("EIDs", settings_.lease) | 1} {
+  for (const auto& mapping : settings_.mappings)
+    mappings_.emplace(model::keys::mapping(mapping.tenant, mapping.eid), mapping);
+  lose_mappings_on(eid_lease_);
+}
 
 caf::behavior edge_controller::make_behavior() {
   grant_lease();
@@ -75,7 +74,7 @@ void edge_controller::renew_lease() {
     if (!renewed && renewed.error() == store::store_error::no_such_lease) {
       spdlog::warn("the edge's lease ran out: publishing again what hung on it");
       lease_held_ = false;
-      mappings_published_ &= std::ranges::none_of(mappings_, hangs_on_flows_lease);
+      lose_mappings_on(settings_.lease);
       ++leases_lost_;
       grant_lease();
       return;
@@ -90,21 +89,17 @@ void edge_controller::renew_lease() {
 /// Whether an edge forwards is for the data plane to say: one that is merely cut off from the store keeps its EIDs, or
 /// its connections would stop though all their packets get through.
 void edge_controller::keep_eids() {
-  const auto next = [this] {
-    if (!mappings_published_)
-      publish_mappings();
-  };
   if (eids_renewed_ && clock().now() - *eids_renewed_ < eid_ttl / renewals_per_ttl)
-    return next();
-  const auto answered = [this, next](const expected<void, store::store_error>& done) {
+    return publish_mappings();
+  const auto answered = [this](const expected<void, store::store_error>& done) {
     if (done) {
       eids_renewed_ = clock().now();
-      return next();
+      return publish_mappings();
     }
     if (!eids_renewed_ || done.error() != store::store_error::no_such_lease)
       return; // the next renewal tries again
     eids_renewed_.reset();
-    mappings_published_ = false;
+    lose_mappings_on(eid_lease_);
     keep_eids();
   };
   if (eids_renewed_)
@@ -113,31 +108,51 @@ void edge_controller::keep_eids() {
     store_.grant_lease(eid_lease_, eid_ttl, answered);
 }
 
+/// What the xTR found out elsewhere is asked for again; what is attached here is known to nobody else.
+store::lease_id edge_controller::lease_of(const model::eid_mapping& mapping) const noexcept {
+  return mapping.registration ? settings_.lease : eid_lease_;
+}
+
+void edge_controller::lose_mappings_on(store::lease_id lease) {
+  for (const auto& [key, mapping] : mappings_)
+    if (lease_of(mapping) == lease)
+      unpublished_.insert(key);
+}
+
+/// One batch after the other. After one that fails, the next renewal goes on.
 void edge_controller::publish_mappings() {
-  store::batch operations;
-  for (const auto& mapping : mappings_)
-    operations.push_back(store::put_op{store::table::mappings, model::keys::mapping(mapping.tenant, mapping.eid),
-                                       model::encode(mapping),
-                                       hangs_on_flows_lease(mapping) ? settings_.lease : eid_lease_});
-  if (operations.empty()) {
-    mappings_published_ = true;
+  if (is_publishing_)
     return;
+  store::batch operations;
+  std::vector<std::string> keys;
+  for (std::size_t bytes = 0; !unpublished_.empty() && keys.size() < store::limits::batch_operations &&
+                              bytes + store::limits::value_bytes < store::limits::batch_bytes;) {
+    auto key = std::move(unpublished_.extract(unpublished_.begin()).value());
+    if (const auto known = mappings_.find(key); known != mappings_.end()) {
+      operations.push_back(
+          store::put_op{store::table::mappings, key, model::encode(known->second), lease_of(known->second)});
+      bytes += payload_bytes(operations.back());
+      keys.push_back(std::move(key));
+    }
   }
-  store_.execute(
-      std::move(operations), [this](const expected<std::vector<store::op_result>, store::store_error>& done) {
-        // If not, the next renewal tries again.
-        mappings_published_ =
-            done && std::all_of(done->begin(), done->end(), [](const store::op_result& result) { return result.ok(); });
-      });
+  if (keys.empty())
+    return;
+  is_publishing_ = true;
+  store_.execute(std::move(operations), [this, keys = std::move(keys)](const store::batch_reply& done) {
+    is_publishing_ = false;
+    if (done && std::ranges::all_of(*done, &store::op_result::ok))
+      return publish_mappings();
+    unpublished_.insert(keys.begin(), keys.end());
+  });
 }
 
 /// Its address is an EID like all others, with another locator from now on: identity apart from location.
 void edge_controller::welcome(const visitor_news& host) {
   const model::eid_mapping here{host.tenant, ip_prefix::make(host.address, host.address.bits()), settings_.node,
                                 settings_.rloc};
-  if (std::find(mappings_.begin(), mappings_.end(), here) == mappings_.end())
-    mappings_.push_back(here);
-  store_.put(store::table::mappings, model::keys::mapping(here.tenant, here.eid), model::encode(here), eid_lease_,
+  auto key = model::keys::mapping(here.tenant, here.eid);
+  mappings_.insert_or_assign(key, here);
+  store_.put(store::table::mappings, std::move(key), model::encode(here), eid_lease_,
              [this](const expected<store::op_result, store::store_error>& done) {
                if (!done || !done->ok())
                  note_error("a visitor's mapping was not published; its next packet asks again");
@@ -145,31 +160,21 @@ void edge_controller::welcome(const visitor_news& host) {
 }
 
 void edge_controller::bid_farewell(const visitor_news& host) {
-  std::erase_if(mappings_, [&](const auto& mapping) {
-    return mapping.tenant == host.tenant && mapping.eid == ip_prefix::make(host.address, host.address.bits());
-  });
+  mappings_.erase(model::keys::mapping(host.tenant, ip_prefix::make(host.address, host.address.bits())));
 }
 
 /// What the xTR found out is the edge's to publish, as long as the edge lives.
 void edge_controller::publish(const mapping_news& news) {
-  const auto tenant = news.mapping.tenant;
-  const auto& eid = news.mapping.eid;
-  const auto known = std::ranges::find_if(
-      mappings_, [&](const auto& mapping) { return mapping.tenant == tenant && mapping.eid == eid; });
-  const bool is_ours = known != mappings_.end();
-  if (!news.is_known && !is_ours)
-    return;
-  if (is_ours)
-    mappings_.erase(known);
-  auto key = model::keys::mapping(tenant, eid);
+  const auto key = model::keys::mapping(news.mapping.tenant, news.mapping.eid);
   if (news.is_known) {
-    mappings_.push_back(news.mapping);
-    store_.put(store::table::mappings, std::move(key), model::encode(news.mapping), settings_.lease,
-               [this](const expected<store::op_result, store::store_error>& done) {
-                 mappings_published_ &= done && done->ok(); // else the next renewal tries again
+    mappings_.insert_or_assign(key, news.mapping);
+    store_.put(store::table::mappings, key, model::encode(news.mapping), settings_.lease,
+               [this, key](const expected<store::op_result, store::store_error>& done) {
+                 if (!done || !done->ok())
+                   unpublished_.insert(key); // the next renewal tries again
                });
-  } else {
-    store_.erase(store::table::mappings, std::move(key), [](const auto&) {});
+  } else if (mappings_.erase(key) > 0) {
+    store_.erase(store::table::mappings, key, [](const auto&) {});
   }
 }
 
@@ -285,7 +290,7 @@ runtime::state_entries edge_controller::state_summary() const {
   std::string services;
   for (const auto& [name, binding] : bound_)
     services += (services.empty() ? "" : " ") + name;
-  return {{"ready", lease_held_ && mappings_published_ && catalogue_live_ ? "true" : "false"},
+  return {{"ready", lease_held_ && unpublished_.empty() && !is_publishing_ && catalogue_live_ ? "true" : "false"},
           {"lease_held", lease_held_ ? "true" : "false"},
           {"leases_lost", std::to_string(leases_lost_)},
           {"services", services},

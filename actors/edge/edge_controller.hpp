@@ -12,6 +12,7 @@
 #include <chrono>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -48,7 +49,9 @@ private:
   void grant_lease();
   void renew_lease();
   void keep_eids();
+  void lose_mappings_on(store::lease_id lease);
   void publish_mappings();
+  [[nodiscard]] store::lease_id lease_of(const model::eid_mapping& mapping) const noexcept;
   void tell_lease_regained();
   void publish(const mapping_news& news);
   void welcome(const visitor_news& host);
@@ -65,9 +68,10 @@ private:
   const std::shared_ptr<runtime::directory> directory_;
   actor_store store_;
 
-  /// Of what is attached, and of visitors.
-  std::vector<model::eid_mapping> mappings_;
-  bool lease_held_ = false, mappings_published_ = false, catalogue_live_ = false, is_reconciled_ = false;
+  /// By key: of what is attached, of visitors, and of what the xTR found out. And those that the store may lack.
+  std::map<std::string, model::eid_mapping> mappings_;
+  std::set<std::string> unpublished_;
+  bool lease_held_ = false, is_publishing_ = false, catalogue_live_ = false, is_reconciled_ = false;
   const store::lease_id eid_lease_;
   /// Last; none while it is not held.
   std::optional<std::chrono::steady_clock::time_point> eids_renewed_;

@@ -1,10 +1,7 @@
 #include "actors/edge/edge_view.hpp"
 
-#include "actors/model/delegation.hpp"
-
 #include <algorithm>
 #include <bitset>
-#include <set>
 
 namespace glocal::actors {
 
@@ -22,28 +19,6 @@ std::vector<rule> compile_rules(const std::vector<service_rules>& services) {
   add(rule_action::decide);
   add(rule_action::reply);
   return rules;
-}
-
-std::vector<eid_route> compile_routes(const std::vector<model::eid_mapping>& mappings,
-                                      const std::vector<attachment_view>& attachments, const std::string& node) {
-  std::vector<eid_route> routes;
-  std::set<std::pair<model::tenant_id, ip_prefix>> known;
-  for (const auto& attachment : attachments)
-    for (const auto& prefix : attachment.prefixes) {
-      routes.push_back({attachment.tenant, prefix, attachment.port, {}});
-      known.emplace(attachment.tenant, prefix);
-    }
-  for (const auto& mapping : mappings) {
-    const auto behind = model::map_resolver_of(mapping) != nullptr ? far_end::unknown
-                        : mapping.registration                     ? far_end::site
-                                                                   : far_end::edge;
-    const bool is_reachable =
-        behind == far_end::unknown || (!mapping.rloc.is_unspecified() && !mapping.rloc.is_multicast());
-    // A site's registrations that are merged have one EID: traffic goes to the first of them.
-    if (mapping.node != node && is_reachable && known.emplace(mapping.tenant, mapping.eid).second)
-      routes.push_back({mapping.tenant, mapping.eid, no_port, mapping.rloc, behind});
-  }
-  return routes;
 }
 
 bool arm_ports::admit(model::path_id path) {

@@ -1,10 +1,10 @@
 #pragma once
-// One edge's view of the global state, translated into what its switch is told: rules, EID routes, path programs.
+// One edge's view of the global state, translated into what its switch is told: rules and path programs
+// (EIDs: eid_view.hpp).
 //
 // Pure functions over values; the switch agent keeps the values current from its watches and submits the results.
 
 #include "actors/model/model.hpp"
-#include "dataplane/switch/eid_table.hpp"
 #include "dataplane/switch/path_program.hpp"
 #include "dataplane/switch/southbound.hpp"
 
@@ -30,12 +30,6 @@ struct attachment_view {
   model::tenant_id tenant = 0;
   std::vector<ip_prefix> prefixes;
 };
-
-/// Routes to all mapped EIDs. What is attached here is local whatever the store says. No route has what is mapped to
-/// this node but not attached (left by an earlier configuration), or mapped to something that is no unicast RLOC.
-[[nodiscard]] std::vector<dataplane::eid_route> compile_routes(const std::vector<model::eid_mapping>& mappings,
-                                                               const std::vector<attachment_view>& attachments,
-                                                               const std::string& node);
 
 struct arm_ports {
   dataplane::port_id in = dataplane::no_port, out = dataplane::no_port;

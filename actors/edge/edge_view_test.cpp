@@ -35,39 +35,6 @@ TEST_CASE("each match becomes a rule and its mirror, and beginnings win over rep
   CHECK(rules[2].match.source_ports == dataplane::l4_port_range{80, 80});
 }
 
-TEST_CASE("what is attached here is local, what is elsewhere has its RLOC, per tenant") {
-  const auto here = *parse_prefix("10.1.0.0/24");
-  const auto there = *parse_prefix("0.0.0.0/0");
-  const auto rloc = *parse_ip("172.16.4.2");
-  const auto routes = compile_routes({{0, here, "inet-edge", rloc},
-                                      {0, there, "inet-edge", rloc},
-                                      {5, here, "inet-edge", rloc},
-                                      {0, *parse_prefix("10.9.0.0/24"), "sub-edge", rloc},
-                                      {0, *parse_prefix("10.8.0.0/24"), "dc1", {}}},
-                                     {{3, 0, {here}}}, "sub-edge");
-  REQUIRE(routes.size() == 3);
-  CHECK(routes[0] == dataplane::eid_route{0, here, 3, {}});
-  CHECK(routes[1] == dataplane::eid_route{0, there, no_port, rloc});
-  CHECK(routes[2] == dataplane::eid_route{5, here, no_port, rloc});
-}
-
-TEST_CASE("what a LISP site registered is known as a site's") {
-  model::eid_mapping site{0, *parse_prefix("192.168.1.0/24"), "", *parse_ip("10.0.3.2")};
-  site.registration.emplace();
-  const auto routes =
-      compile_routes({site, {0, *parse_prefix("10.9.0.0/24"), "dc1", *parse_ip("172.16.4.2")}}, {}, "here");
-  REQUIRE(routes.size() == 2);
-  CHECK((routes[0].is_site() && !routes[1].is_site()));
-}
-
-TEST_CASE("where EIDs of another mapping system are has yet to be found out") {
-  model::eid_mapping delegated{0, *parse_prefix("198.18.0.0/16"), "", {}};
-  delegated.registration.emplace().site = "(elsewhere)";
-  const auto routes = compile_routes({delegated}, {}, "here");
-  REQUIRE(routes.size() == 1);
-  CHECK((routes[0].is_unknown() && dataplane::eid_table::make(routes)));
-}
-
 TEST_CASE("a path's hops are arms where the instance runs here and RLOCs elsewhere") {
   const model::service_path path{0x10, "web", {"fw-1", "opt-1"}};
   const auto at_dc1 = compile_path(path, instances, {{"fw-1", {4, 5}}}, "dc1");

@@ -71,20 +71,34 @@ void link_prober::watch_global_state() {
 
 void link_prober::follow(const std::string& key, const std::string& node, const ip_address& rloc) {
   const bool is_edge = !node.empty() && node != settings_.node && !rloc.is_unspecified();
-  const auto known = places_.find(key);
-  if (is_edge ? known != places_.end() && known->second == std::pair{node, rloc} : known == places_.end())
+  const auto known = edge_of_row_.find(key);
+  if (!is_edge && known == edge_of_row_.end())
     return;
-  if (is_edge)
-    places_.insert_or_assign(key, std::pair{node, rloc});
-  else
-    places_.erase(known);
-  refresh_links();
+  const auto former = known != edge_of_row_.end() ? known->second : node;
+  const auto before = std::pair{rloc_of(former), rloc_of(node)};
+  if (known != edge_of_row_.end()) {
+    edge_of_row_.erase(known);
+    if (auto& rows = places_.at(former); rows.erase(key) > 0 && rows.empty())
+      places_.erase(former);
+  }
+  if (is_edge) {
+    edge_of_row_.emplace(key, node);
+    places_[node].emplace(key, rloc);
+  }
+  // Each host that roams has a row: hardly any of them is news of an edge.
+  if (before != std::pair{rloc_of(former), rloc_of(node)})
+    refresh_links();
+}
+
+std::optional<ip_address> link_prober::rloc_of(const std::string& node) const {
+  const auto rows = places_.find(node);
+  return rows == places_.end() ? std::nullopt : std::optional{rows->second.rbegin()->second};
 }
 
 void link_prober::refresh_links() {
   std::map<std::string, ip_address> wanted;
-  for (const auto& [key, place] : places_)
-    wanted.insert_or_assign(place.first, place.second);
+  for (const auto& [node, rows] : places_)
+    wanted.emplace(node, rows.rbegin()->second);
   bool had_detour = false;
   std::erase_if(links_, [&](const auto& entry) {
     const auto still = wanted.find(entry.first);

@@ -80,6 +80,7 @@ private:
 
   void watch_global_state();
   void follow(const std::string& key, const std::string& node, const ip_address& rloc);
+  [[nodiscard]] std::optional<ip_address> rloc_of(const std::string& node) const;
   void refresh_links();
   void look();
   [[nodiscard]] std::vector<way> ways_to(const std::string& node, const ip_address& rloc) const;
@@ -95,8 +96,9 @@ private:
   const dataplane::counters& counters_;
   const std::shared_ptr<runtime::directory> directory_;
   actor_store store_;
-  /// By key of the row that says so: which edge is where.
-  std::map<std::string, std::pair<std::string, ip_address>> places_;
+  /// Where each edge is, by key of the rows that say so: the last of them counts. And of whom each such row speaks.
+  std::map<std::string, std::map<std::string, ip_address>> places_;
+  std::map<std::string, std::string> edge_of_row_;
   std::map<std::string, link> links_;
   std::set<std::string> silent_;
   std::chrono::steady_clock::time_point measured_;

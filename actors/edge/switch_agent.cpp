@@ -61,6 +61,7 @@ switch_agent::switch_agent(caf::actor_config& config, switch_agent_settings sett
 caf::behavior switch_agent::make_behavior() {
   for (const auto& port : settings_.ports)
     submit(add_port{port});
+  trust_edges();
   refresh_routes();
   watch_global_state();
   for (const auto& name : {edge_names::controller(settings_.node), edge_names::vnf_host(settings_.node),
@@ -285,18 +286,12 @@ void switch_agent::watch_global_state() {
       follow_path(*id);
   });
   (void)store_.watch(store::table::instances, "", [this](const watch_event& event) {
-    if (follow(instances_, event.entry.key, event))
-      mark_stale(true, true);
-  });
-  (void)store_.watch(store::table::mappings, "", [this](const watch_event& event) {
-    if (event.what == watch_event::kind::live)
-      mappings_live_ = true;
-    if (!follow(mappings_, event.entry.key, event))
+    if (!follow(instances_, event.entry.key, event))
       return;
-    if (const auto known = mappings_.find(event.entry.key); known != mappings_.end())
-      follow_visitor(known->second);
-    mark_stale(true, false);
+    instances_stale_ = all_paths_stale_ = true;
+    mark_stale();
   });
+  (void)store_.watch(store::table::mappings, "", [this](const watch_event& event) { follow_mapping(event); });
 }
 
 void switch_agent::bind(const bind_services& bindings) {
@@ -321,9 +316,7 @@ void switch_agent::bind(const bind_services& bindings) {
   submit(set_classifier{std::move(*rules)});
 }
 
-void switch_agent::mark_stale(bool routes, bool all_paths) {
-  all_paths_stale_ |= all_paths;
-  routes_stale_ |= routes;
+void switch_agent::mark_stale() {
   if (std::exchange(stale_, true))
     return;
   // Behind what is in the mailbox already: a snapshot's many events make one refresh.
@@ -332,8 +325,9 @@ void switch_agent::mark_stale(bool routes, bool all_paths) {
 
 void switch_agent::refresh() {
   stale_ = false;
-  if (std::exchange(routes_stale_, false))
-    refresh_routes();
+  if (std::exchange(instances_stale_, false))
+    trust_edges();
+  refresh_routes();
   forget_lost_paths();
   if (std::exchange(all_paths_stale_, false))
     for (const auto& [id, path] : programmed_)
@@ -366,7 +360,8 @@ caf::result<void> switch_agent::open(const open_instance& instance) {
   arms.out = instance.out.id;
   arms.generation = instance.generation;
   arms.rewrites = instance.rewrites;
-  mark_stale(false, true);
+  all_paths_stale_ = true;
+  mark_stale();
   return {};
 }
 
@@ -441,7 +436,7 @@ runtime::state_entries switch_agent::state_summary() const {
           {"commands_dropped", number(tally_.commands_dropped)},
           {"commands_waiting", number(waiting_.size())},
           {"services", number(bindings_.size())},
-          {"mappings", number(mappings_.size())},
+          {"mappings", number(eids_.size())},
           {"instances_here", number(local_.size())}};
 }
 

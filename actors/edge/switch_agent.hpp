@@ -12,6 +12,7 @@
 // the switch keeps forwarding meanwhile.
 
 #include "actors/edge/edge_view.hpp"
+#include "actors/edge/eid_view.hpp"
 #include "actors/edge/flow_eraser.hpp"
 #include "actors/edge/messages.hpp"
 #include "actors/edge/path_accounts.hpp"
@@ -102,6 +103,7 @@ private:
   void handle(std::span<const dataplane::event> events);
   void tell_not_begun(const dataplane::install_flow& order);
   void welcome(const dataplane::host_appeared& host);
+  void follow_mapping(const store::watch_event& event);
   void follow_visitor(const model::eid_mapping& mapping);
   void look_up_flows(std::vector<dataplane::packet_in> packets);
   void find(const dataplane::packet_in& packet);
@@ -130,10 +132,11 @@ private:
   // Down: the switch follows the global state.
   void watch_global_state();
   void bind(const bind_services& bindings);
-  /// @param routes, all_paths what is concerned besides `stale_paths_`; with routes, the known RLOCs.
-  void mark_stale(bool routes, bool all_paths);
+  /// Has what changed of `eids_` and `stale_paths_` go to the switch.
+  void mark_stale();
   void refresh();
   void refresh_routes();
+  void trust_edges();
   caf::result<void> open(const open_instance& instance);
   void close(const close_instance& instance);
   void submit(dataplane::command order);
@@ -179,7 +182,6 @@ private:
   void walk(foretelling& about, model::service_path path, dataplane::direction way, std::size_t position);
   void route(foretelling& about, const std::string& from);
   void verdict(foretelling& about, const std::string& result, const std::string& node, const std::string& reason = {});
-  [[nodiscard]] const model::eid_mapping* mapping_of(model::tenant_id tenant, const ip_address& address) const;
 
   const switch_agent_settings settings_;
   dataplane::southbound& southbound_;
@@ -193,7 +195,7 @@ private:
   // The watched global state.
   std::map<model::path_id, model::service_path> paths_;
   std::map<std::string, model::vnf_instance> instances_;
-  std::map<std::string, model::eid_mapping> mappings_;
+  eid_view eids_{settings_.node, settings_.attachments};
   std::vector<service_binding> bindings_;
   bool mappings_live_ = false, paths_live_ = false;
   /// A module has asked for its flows, and the switch is yet to be.
@@ -223,7 +225,7 @@ private:
   /// What the switch was told last, and what it holds for EIDs that the xTR is finding.
   std::shared_ptr<const dataplane::eid_table> routes_;
   std::map<std::pair<model::tenant_id, ip_address>, std::vector<dataplane::hold_id>> wanted_eids_;
-  bool stale_ = false, routes_stale_ = false, all_paths_stale_ = false;
+  bool stale_ = false, instances_stale_ = false, all_paths_stale_ = false;
   /// Programmed ones that have changed.
   std::set<model::path_id> stale_paths_;
   std::deque<dataplane::command> waiting_;

@@ -1,6 +1,7 @@
 #include "actors/edge/switch_agent.hpp"
 
-#include "actors/model/keys.hpp"
+#include "actors/model/codec.hpp"
+#include "base/log.hpp"
 #include "dataplane/wire/drop_reason.hpp"
 
 #include <set>
@@ -13,45 +14,47 @@ namespace glocal::actors {
 using namespace dataplane;
 
 void switch_agent::refresh_routes() {
-  std::vector<model::eid_mapping> mappings;
-  mappings.reserve(mappings_.size());
-  for (const auto& [key, mapping] : mappings_)
-    mappings.push_back(mapping);
-  auto attachments = settings_.attachments;
-  for (const auto& [host, seen] : visitors_)
-    if (seen.is_published)
-      attachments.push_back({seen.port, host.first, {ip_prefix::make(host.second, host.second.bits())}});
-  auto table = eid_table::make(compile_routes(mappings, attachments, settings_.node));
-  if (!table)
-    return note_error("the published mappings contradict each other; the former ones stay");
-  routes_ = *table;
-  submit(set_mappings{std::move(*table)});
-  release_found();
+  if (auto changed = eids_.changed_routes()) {
+    routes_ = changed;
+    submit(set_mappings{std::move(changed)});
+    release_found();
+  }
+  if (auto changed = eids_.changed_rlocs())
+    submit(set_known_rlocs{std::move(changed)});
+}
 
+void switch_agent::trust_edges() {
   std::set<ip_address> rlocs{settings_.trusted_rlocs.begin(), settings_.trusted_rlocs.end()};
   for (const auto& [name, instance] : instances_)
     rlocs.insert(instance.rloc);
-  std::set<ip_address> sites;
-  for (const auto& mapping : mappings)
-    if (mapping.registration)
-      sites.insert(mapping.registration->rlocs.begin(), mapping.registration->rlocs.end());
-    else
-      rlocs.insert(mapping.rloc);
-  // Nobody becomes a site by registering the address of an edge.
-  for (const auto& edge : rlocs)
-    sites.erase(edge);
-  rlocs.insert(sites.begin(), sites.end());
-  submit(set_known_rlocs{{rlocs.begin(), rlocs.end()}, {sites.begin(), sites.end()}});
+  eids_.trust(std::move(rlocs));
+}
+
+void switch_agent::follow_mapping(const store::watch_event& event) {
+  using kind = store::watch_event::kind;
+  mappings_live_ |= event.what == kind::live;
+  if (event.what == kind::erase) {
+    eids_.erase(event.entry.key);
+  } else if (event.what != kind::put) {
+    return;
+  } else if (const auto mapping = model::decode<model::eid_mapping>(event.entry.value);
+             mapping && eids_.put(event.entry.key, *mapping)) {
+    follow_visitor(*mapping);
+  } else {
+    spdlog::error("table mappings: the value of key '{}' is no mapping of that EID; it is ignored", event.entry.key);
+  }
+  mark_stale();
 }
 
 /// The edge's controller makes it known to all edges; this one's switch knows as soon as the store says so.
 void switch_agent::welcome(const host_appeared& host) {
-  const auto eid = ip_prefix::make(host.address, host.address.bits());
-  const auto known = mappings_.find(model::keys::mapping(host.tenant, eid));
-  const bool is_published = known != mappings_.end() && known->second.node == settings_.node;
+  const auto* known = eids_.find(host.tenant, ip_prefix::make(host.address, host.address.bits()));
+  const bool is_published = known != nullptr && known->node == settings_.node;
   visitors_.insert_or_assign(std::pair{host.tenant, host.address}, visitor{host.port, is_published});
+  eids_.set_visitor(host.tenant, host.address, is_published ? host.port : no_port);
+  mark_stale();
   if (is_published) // a former agent welcomed it, or it is at another port now
-    return mark_stale(true, false);
+    return;
   if (const auto controller = directory_->find(edge_names::controller(settings_.node)))
     send(controller, visitor_news{host.tenant, host.address, true});
 }
@@ -63,11 +66,12 @@ void switch_agent::follow_visitor(const model::eid_mapping& mapping) {
     return;
   if (mapping.node == settings_.node) {
     known->second.is_published = true;
-    return;
+    return eids_.set_visitor(mapping.tenant, mapping.eid.address, known->second.port);
   }
   if (!known->second.is_published) // what was before it came
     return;
   visitors_.erase(known);
+  eids_.set_visitor(mapping.tenant, mapping.eid.address, no_port);
   if (const auto controller = directory_->find(edge_names::controller(settings_.node)))
     send(controller, visitor_news{mapping.tenant, mapping.eid.address, false});
 }

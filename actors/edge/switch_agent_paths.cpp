@@ -197,7 +197,7 @@ void switch_agent::follow_path(model::path_id id) {
       delayed_send(this, lost_path_patience, runtime::tick_atom_v);
   } else if (!awaited_.contains(id))
     return;
-  mark_stale(false, false);
+  mark_stale();
 }
 
 void switch_agent::forget_lost_paths() {

@@ -1,7 +1,6 @@
 #include "actors/edge/switch_agent.hpp"
 
 #include "actors/model/codec.hpp"
-#include "actors/model/delegation.hpp"
 #include "actors/model/keys.hpp"
 #include "dataplane/wire/drop_reason.hpp"
 #include "runtime/atoms.hpp"
@@ -388,13 +387,13 @@ void switch_agent::route(foretelling& about, const std::string& from) {
       if (attachment.tenant == about.packet.tenant && prefix.contains(destination) &&
           (local == nullptr || prefix.length > local->length))
         local = &prefix;
-  const auto* mapping = mapping_of(about.packet.tenant, destination);
+  const auto* mapping = eids_.longest_match(about.packet.tenant, destination);
   if (local != nullptr && (mapping == nullptr || local->length >= mapping->eid.length)) {
     taken.fields = {{"eid", glocal::to_string(*local)}, {"to_node", settings_.node}};
     about.entries.push_back(std::move(taken));
     return verdict(about, "delivered", settings_.node);
   }
-  if (mapping == nullptr || model::map_resolver_of(*mapping) != nullptr) {
+  if (mapping == nullptr || mapping->behind == far_end::unknown) {
     about.entries.push_back(std::move(taken));
     return verdict(about, "dropped", from, std::string{to_string(drop_reason::no_route)});
   }
@@ -404,15 +403,6 @@ void switch_agent::route(foretelling& about, const std::string& from) {
   const auto node = mapping->node;
   about.entries.push_back(std::move(taken));
   verdict(about, "delivered", node);
-}
-
-const model::eid_mapping* switch_agent::mapping_of(model::tenant_id tenant, const ip_address& address) const {
-  const model::eid_mapping* best = nullptr;
-  for (const auto& [key, mapping] : mappings_)
-    if (mapping.tenant == tenant && mapping.eid.contains(address) &&
-        (best == nullptr || mapping.eid.length > best->eid.length))
-      best = &mapping;
-  return best;
 }
 
 void switch_agent::verdict(foretelling& about, const std::string& result, const std::string& node,

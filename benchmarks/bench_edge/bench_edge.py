@@ -7,6 +7,7 @@ silence on a flow that it has, and how many of its new flows get no answer withi
 
 crowd: thousands of hosts on one link, a sweep of its empty addresses, a subscriber's scan, flows that end while the store stands still.
 full: a table of --flows, while instances come and go, the service changes and the edge is killed.
+mapped: --eids are registered by LISP, subscribers roam here, EIDs move one by one, and the edge is killed.
 It fails when an event does not come to its end; never for a time."""
 
 import argparse
@@ -26,6 +27,9 @@ EDGES, STORES = ("access", "border"), ("store1", "store2", "store3")
 COLUMNS = "{event:<34}{seconds:>8}{longest_silence_ms:>12}{unanswered:>12} of {new_flows:<7}{outcome}"
 # Rows of other tables, and flows that are just being published or erased.
 OTHER_ROWS = 200
+# The number of the subscriber at 10.3.128.0.
+FIRST_VISITOR = 0x20000
+LISP_LOAD = GLOCAL.parents[1] / "benchmarks" / "bench_lisp" / "lisp_load"
 
 
 def start(host, *role):
@@ -41,9 +45,13 @@ def access():
     return status_by_node()["access"].get("edge", {})
 
 
-def module():
-    shown = glocal("actors", "show", "edge/access/service/echo", "-o", "json", check=False)
+def actor(name):
+    shown = glocal("actors", "show", name, "-o", "json", check=False)
     return json.loads(shown.stdout)["actors"][0] if shown.returncode == 0 else {}
+
+
+def module():
+    return actor("edge/access/service/echo")
 
 
 def spare_rows():
@@ -62,7 +70,8 @@ class Cluster:
         self.config.write_text(edited((HERE / "cluster.yaml").read_text(), [("flow: {}", f"flow: {json.dumps(flow)}")]))
         glocal("up", self.config)
         await_edges(EDGES, "echo")
-        in_host("crowd", "ip", "route", "add", "local", "10.1.128.0/17", "dev", "lo")
+        for prefix in ("10.1.128.0/17", "10.3.128.0/17"):
+            in_host("crowd", "ip", "route", "add", "local", prefix, "dev", "lo")
         self.server = start("web", "serve")
         self.server.stdout.readline()
         self.witness = start("witness", "witness")
@@ -96,6 +105,18 @@ class Cluster:
 
         eventually(is_done, "the flows are taken over", self.options.patience)
         return self._await_rows()
+
+    def _register(self, count, rloc, *how):
+        in_host("store1", LISP_LOAD, "--server", "10.255.0.23", "--from", "10.255.0.21", "--register", "--once", "--first", "100.64.0.0",
+                "--prefixes", count, "--rloc", rloc, *how)
+
+    def _await_mappings(self, count):
+        def known(edge):
+            return int(actor(f"edge/{edge}/switch").get("state", {}).get("mappings", 0))
+
+        eventually(lambda: min(map(known, EDGES)) >= count, f"both edges know {count} EIDs", self.options.patience)
+        status = in_host("web", "cat", f"/proc/{status_by_node()['access']['pid']}/status").stdout
+        return f"{known('access')} EIDs, the edge has {int(status.partition('VmRSS:')[2].split()[0]) >> 10} MiB"
 
     def measure(self, event):
         self._noticed()
@@ -155,6 +176,25 @@ class Cluster:
         eventually(lambda: module().get("id", former) != former, "there is a new module")
         return self._await_taken_over()
 
+    def eids_are_registered(self):
+        self._register(self.options.eids, "192.0.2.1", "--records", 50)
+        return self._await_mappings(self.options.eids)
+
+    def subscribers_roam_here(self):
+        self.greeted = FIRST_VISITOR
+        self._greet(self.options.subscribers)
+        return self._await_mappings(self.options.eids + self.options.subscribers)
+
+    def eids_move_one_by_one(self):
+        self._register(min(self.options.eids, 2000), "192.0.2.2", "--window", 1)
+        return ""
+
+    def the_edge_learns_them_again(self):
+        pid = status_by_node()["access"]["pid"]
+        in_host("web", "kill", "-KILL", pid)
+        eventually(lambda: status_by_node()["access"].get("pid") not in (None, pid), "it runs again")
+        return self._await_mappings(self.options.eids + self.options.subscribers)
+
     def the_edge_is_killed(self):
         pid = status_by_node()["access"]["pid"]
         in_host("web", "kill", "-KILL", pid)
@@ -164,8 +204,9 @@ class Cluster:
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", choices=("crowd", "full"))
+    parser.add_argument("--only", choices=("crowd", "full", "mapped"))
     parser.add_argument("--flows", type=int, default=1_000_000, help="in the full table (%(default)s)")
+    parser.add_argument("--eids", type=int, default=200_000, choices=range(1, 4_000_001), metavar="N", help="registered (%(default)s)")
     parser.add_argument("--subscribers", type=int, default=20_000, choices=range(1, 30_001), metavar="N", help="on one link (%(default)s)")
     parser.add_argument("--rate", type=int, default=40_000, help="new flows a second that fill it (%(default)s)")
     parser.add_argument("--patience", type=int, default=120, help="seconds for an event to come to its end (%(default)s)")
@@ -177,7 +218,9 @@ def main():
                    Cluster.flows_end_without_the_store)),
         "full": ({"capacity": options.flows * 5 // 4 + 10_000, "idle_timeout": "1h", "new_flows_per_port": 0, "new_flows_per_tenant": 0},
                  (Cluster.the_table_fills, Cluster.nothing, Cluster.an_instance_starts, Cluster.an_instance_ends,
-                  Cluster.the_service_changes, Cluster.the_edge_is_killed))}
+                  Cluster.the_service_changes, Cluster.the_edge_is_killed)),
+        "mapped": ({"capacity": 65536},
+                   (Cluster.eids_are_registered, Cluster.subscribers_roam_here, Cluster.eids_move_one_by_one, Cluster.the_edge_learns_them_again))}
     rows, status = [], 0
     with contextlib.redirect_stdout(sys.stderr if options.json else sys.stdout):
         print(COLUMNS.format(event="event", seconds="seconds", longest_silence_ms="silence ms", unanswered="unanswered", new_flows="new", outcome=""))

@@ -8,7 +8,7 @@ import sys
 import time
 
 WEB, ECHO, DISCARD = "203.0.113.9", 7, 9
-# All of 10.1.128.0/17 is the crowd's, and nobody is at 10.1.64.0/18.
+# All of 10.1.128.0/17 is the crowd's, as are the visitors from 10.3.128.0/17, and nobody is at 10.1.64.0/18.
 SUBSCRIBERS, NOBODY = 0x0A018000, 0x0A014000
 
 

@@ -32,13 +32,8 @@ constexpr std::size_t at_once = 32;
 /// A datagram without an answer for so long is sent again, and counted.
 constexpr std::chrono::milliseconds patience{500};
 
-/// EID number `i`: a host of 10.0.0.0/8.
-ip_prefix eid_of(std::size_t i) {
-  return ip_prefix::make(ip_address::v4(0x0a000000u + static_cast<std::uint32_t>(i)), 32);
-}
-
 struct options {
-  std::string server = "127.0.0.1", from = "127.0.0.1", secret = "secret", rloc = "10.0.9.2";
+  std::string server = "127.0.0.1", from = "127.0.0.1", secret = "secret", rloc = "10.0.9.2", first = "10.0.0.0";
   bool registers = false;
   std::size_t prefixes = 1, window = 32;
   /// Of each Map-Register.
@@ -49,6 +44,9 @@ struct options {
 };
 
 std::vector<bytes> messages_of(const options& how) {
+  const auto eid_of = [first = parse_ip(how.first).value().v4_value()](std::size_t i) {
+    return ip_prefix::make(ip_address::v4(first + static_cast<std::uint32_t>(i)), 32);
+  };
   std::vector<bytes> out;
   const auto step = how.registers ? how.records : 1;
   const auto all = (how.prefixes + step - 1) / step;
@@ -264,7 +262,8 @@ int main(int argc, char** argv) {
   app.add_option("--rloc", how.rloc, "what is registered")->capture_default_str();
   app.add_flag("--register", how.registers, "Map-Registers instead of Map-Requests");
   app.add_flag("--once", how.once, "each message once instead of for a time");
-  app.add_option("--prefixes", how.prefixes, "hosts of 10.0.0.0/8")
+  app.add_option("--first", how.first, "the first EID")->check(CLI::ValidIPV4)->capture_default_str();
+  app.add_option("--prefixes", how.prefixes, "hosts, one after the other")
       ->check(CLI::Range(1, 4'000'000))
       ->capture_default_str();
   app.add_option("--records", how.records, "prefixes of each Map-Register")

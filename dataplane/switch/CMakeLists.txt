@@ -2,7 +2,7 @@ glocal_library(glocal_switch
   SOURCES
     edge_switch.cpp edge_switch_burst.cpp edge_switch_checks.cpp edge_switch_commands.cpp edge_switch_errors.cpp edge_switch_flows.cpp edge_switch_fragments.cpp edge_switch_output.cpp edge_switch_probe.cpp
     edge_switch_simple.cpp edge_switch_upkeep.cpp
-    eid_table.cpp flow_file.cpp flow_program.cpp flow_table.cpp lcore_channel.cpp lcore_group.cpp neighbour_table.cpp path_program.cpp port_table.cpp
+    eid_editor.cpp eid_table.cpp flow_file.cpp flow_program.cpp flow_table.cpp lcore_channel.cpp lcore_group.cpp neighbour_table.cpp path_program.cpp port_table.cpp
     probe_frame.cpp rss.cpp tracer.cpp tunnel_table.cpp
   LINKS glocal_exact_match glocal_classify glocal_overlay glocal_wire glocal_base)
 

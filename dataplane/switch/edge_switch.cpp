@@ -32,7 +32,7 @@ edge_switch::edge_switch(const switch_config& config, lcore_channel& border, std
                  .items = config.disputed_packets,
                  .timeout_ns = nanoseconds(config.dispute_wait)}},
       neighbours_{config}, tunnels_{config.tunnels}, tracer_{config.trace_clock, border}, tx_{counters_, tracer_},
-      eids_{eid_table::make({}).value()}, check_nonce_{draw_nonce()} {
+      eids_{eid_table::make({}).value()}, known_rlocs_{eids_}, check_nonce_{draw_nonce()} {
   untold_paths_.reserve(config.paths);
   for (std::uint32_t i = 0; i < config.paths && file_.cold() == cold_start::no; ++i)
     if (auto stored = file_.read_path(i)) {
@@ -144,7 +144,8 @@ bool edge_switch::admit_from_underlay(const port_config& port, arrival& in) noex
          in.parsed.tuple.destination.is_multicast() ? drop_reason::multicast : drop_reason::unexpected_on_underlay);
     return false;
   }
-  if (!std::ranges::binary_search(known_rlocs_, in.parsed.tuple.source)) {
+  const auto* sender = known_rlocs_->lookup(0, in.parsed.tuple.source);
+  if (sender == nullptr) {
     drop(in.frame, drop_reason::unknown_rloc);
     return false;
   }
@@ -157,7 +158,7 @@ bool edge_switch::admit_from_underlay(const port_config& port, arrival& in) noex
     drop(in.frame, *bad);
     return false;
   }
-  const bool is_site = std::ranges::binary_search(site_rlocs_, from);
+  const bool is_site = sender->is_site();
   if (is_site && header.has_nsh) { // it would choose its own way past our functions
     drop(in.frame, drop_reason::unknown_rloc);
     return false;
@@ -218,7 +219,7 @@ void edge_switch::learn_tags(std::uint32_t path_slot) noexcept {
 /// What a packet of a host or a function may not be, whatever flow it is of.
 drop_verdict edge_switch::refused_host(const port_config& port, const arrival& in) const noexcept {
   const auto& destination = in.parsed.tuple.destination;
-  if (is_overlay(in.parsed) && (owns(port, destination) || std::ranges::binary_search(known_rlocs_, destination)))
+  if (is_overlay(in.parsed) && (owns(port, destination) || known_rlocs_->lookup(0, destination) != nullptr))
     return drop_reason::not_underlay_port;
   if (owns(port, destination))
     return drop_reason::not_for_us;

@@ -371,8 +371,7 @@ private:
   tracer tracer_;
   tx_queues tx_;
   classifier_ptr rules_;
-  std::shared_ptr<const eid_table> eids_;
-  std::vector<ip_address> known_rlocs_, site_rlocs_;
+  std::shared_ptr<const eid_table> eids_, known_rlocs_;
   /// By port: what it may ask and be told. By the lowest port of a tenant: what that may ask.
   struct port_budget {
     token_bucket packet_ins, tenant_packet_ins, errors, announcements;

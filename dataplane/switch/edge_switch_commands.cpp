@@ -100,8 +100,7 @@ void edge_switch::execute(set_mappings& order) noexcept {
 }
 
 void edge_switch::execute(set_known_rlocs& order) noexcept {
-  known_rlocs_.swap(order.rlocs);
-  site_rlocs_.swap(order.sites);
+  known_rlocs_.swap(order.table);
 }
 
 void edge_switch::execute(set_path& order) noexcept {

@@ -24,7 +24,7 @@ void configure(bench& it) {
   it.order(add_port{underlay(under, "192.0.1.1/24", "192.0.1.254")});
   it.order(add_port{arm(in_arm, port_kind::vnf_in, "169.254.1.1/30", "169.254.1.2")});
   it.order(add_port{arm(out_arm, port_kind::vnf_out, "169.254.2.1/30", "169.254.2.2")});
-  it.order(set_known_rlocs{{parse_ip("192.0.2.1").value()}});
+  it.order(known_rlocs({"192.0.2.1"}));
   it.order(set_classifier{http_service()});
   it.order(set_mappings{
       eid_table::make({local_route("10.1.0.0/16", host), remote_route("0.0.0.0/0", "192.0.2.1")}).value()});

@@ -189,7 +189,7 @@ std::size_t edge_switch::follow_way_misses(std::size_t from, std::size_t count,
     return from;
   const auto* by_head = routes.by_head().data();
   const auto back = by_head[simple_packet{way.end[-1].data}.source_head()], ahead = routes.number_of(*way.route);
-  if (back >= eids_->routes().size()) // several that begin so, each with a route of its own
+  if (!routes.is_route(back)) // several that begin so, each with a route of its own
     return from;
   const auto *next = way.end, *end = next + alike_from(from, count);
   for (auto i = from; next != end && passes(i); ++next, ++i) {

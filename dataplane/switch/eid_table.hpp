@@ -2,21 +2,24 @@
 // Where an endpoint identifier (EID) is: longest prefix match from address to local port or remote locator (RLOC).
 // The data plane's copy of the LISP map-cache (RFC 9300 section 5): complete, so a lookup never asks anybody.
 //
-// Immutable after `make`, so thread-safe. One table serves all tenants of an edge; prefixes carry their tenant.
+// Immutable, so thread-safe; eid_editor makes the next one, which shares with it what has not changed. One table serves
+// all tenants of an edge; prefixes carry their tenant.
 // Layout: per tenant and family, the prefix lengths in use from long to short, each probed in one hash table; an edge
-// has a handful of distinct lengths, so a lookup is a handful of cache lines whatever the number of prefixes. An IPv4
-// prefix with its tenant is one word, which is key and identity in one. Of IPv4, addresses that begin with the same 16
-// bits nearly always have one route, which a table by these says at once.
+// has a handful of distinct lengths, so a lookup is a handful of cache lines whatever the number of prefixes. The hash
+// table is in 1,024 parts, and a change copies one. An IPv4 prefix with its tenant is one word, which is key and
+// identity in one. Of IPv4, addresses that begin with the same 16 bits nearly always have one route, which a table by
+// these says at once.
 
 #include "base/expected.hpp"
 #include "base/net.hpp"
 #include "dataplane/switch/port_config.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <span>
-#include <utility>
 #include <vector>
 
 namespace glocal::dataplane {
@@ -43,13 +46,21 @@ struct eid_route {
   [[nodiscard]] bool is_unknown() const noexcept { return behind == far_end::unknown; }
 };
 
-enum class eid_table_error { duplicate_prefix, bad_port, bad_rloc };
+/// What a table of known RLOCs has of one.
+[[nodiscard]] inline eid_route route_to_rloc(const ip_address& rloc, far_end behind = far_end::edge) noexcept {
+  return {0, ip_prefix::make(rloc, rloc.bits()), no_port, rloc, behind};
+}
+
+enum class eid_table_error { duplicate_prefix, bad_tenant, bad_port, bad_rloc };
 
 class eid_table {
+  struct head_table;
+
 public:
-  /// @error duplicate_prefix: two routes for one (tenant, prefix); bad_port: port >= max_ports; bad_rloc: a known
-  /// remote route without a unicast RLOC. Cost: O(routes), allocates; never on an lcore.
-  [[nodiscard]] static expected<std::shared_ptr<const eid_table>, eid_table_error> make(std::vector<eid_route> routes);
+  /// @error duplicate_prefix: two routes for one (tenant, prefix); others as of eid_editor::set().
+  /// Cost: O(routes), allocates; never on an lcore.
+  [[nodiscard]] static expected<std::shared_ptr<const eid_table>, eid_table_error>
+  make(const std::vector<eid_route>& routes);
 
   /// The longest match of `address`, or nullptr. The pointer lives as long as the table. Cost: one hash probe per
   /// distinct prefix length of the tenant and family; no allocation.
@@ -61,30 +72,36 @@ public:
   public:
     /// Cost: 1 ns, or about 2 ns per distinct prefix length.
     [[nodiscard]] const eid_route* lookup_v4(std::uint32_t address) const noexcept {
-      const auto head = heads_.empty() ? many_routes : heads_[address >> 16];
+      const auto head = by_head_.empty() ? many_routes : by_head_[address >> 16];
       if (head == many_routes) [[unlikely]]
         return table_->search_v4(*this, address);
-      return head == no_route ? nullptr : &table_->routes_[head];
+      return head == no_route ? nullptr : &short_routes_[head];
     }
     /// By the first 16 bits of an IPv4 address, the number of the route that all have which begin so, or another
     /// number. Empty when that is not known of this tenant.
-    [[nodiscard]] std::span<const std::uint32_t> by_head() const noexcept { return heads_; }
+    [[nodiscard]] std::span<const std::uint32_t> by_head() const noexcept { return by_head_; }
+    [[nodiscard]] bool is_route(std::uint32_t number) const noexcept { return number < short_routes_.size(); }
+    /// Of what lookup_v4() found; none of by_head() when it is not the only route of its head.
     [[nodiscard]] std::uint32_t number_of(const eid_route& route) const noexcept {
-      return static_cast<std::uint32_t>(&route - table_->routes_.data());
+      const auto *first = short_routes_.data(), *end = first + short_routes_.size();
+      return std::less{}(&route, first) || !std::less{}(&route, end) ? no_number
+                                                                     : static_cast<std::uint32_t>(&route - first);
     }
 
   private:
     friend class eid_table;
-    static constexpr std::uint32_t many_routes = UINT32_MAX, no_route = UINT32_MAX - 1;
+    friend class eid_editor;
+    static constexpr std::uint32_t many_routes = UINT32_MAX, no_route = UINT32_MAX - 1, no_number = UINT32_MAX - 2;
 
     const eid_table* table_ = nullptr;
     std::uint32_t tenant_ = 0;
     /// Prefix lengths that there are: a bit for each of IPv4, those of IPv6 long to short.
     std::uint64_t v4_lengths_ = 0;
     std::vector<std::uint8_t> v6_lengths_;
-    /// By the first 16 bits of an IPv4 address, the route of all that begin so. Only of the first `max_heads` tenants,
-    /// which bounds the memory to 4 MiB.
-    std::vector<std::uint32_t> heads_;
+    /// Of `heads_`, which may be null.
+    std::span<const std::uint32_t> by_head_;
+    std::span<const eid_route> short_routes_;
+    std::shared_ptr<const head_table> heads_;
   };
   /// nullptr when it has none.
   [[nodiscard]] const tenant_routes* of_tenant(std::uint32_t tenant) const noexcept {
@@ -94,45 +111,59 @@ public:
     return found != tenants_.end() && found->tenant_ == tenant ? &*found : nullptr;
   }
 
-  [[nodiscard]] std::span<const eid_route> routes() const noexcept { return routes_; }
-
 private:
-  static constexpr std::size_t max_heads = 16;
+  friend class eid_editor;
+  static constexpr unsigned part_bits = 10;
 
-  struct v4_slot {
-    std::uint64_t key = vacant;
+  /// Tenant 24 | length 8 | address 32. Of IPv6 a hash, with a length that IPv4 has not.
+  using key = std::uint64_t;
+  static constexpr key vacant = UINT64_MAX;
+  struct slot {
+    key of = vacant;
     std::uint32_t route = 0;
   };
-  /// No key: there are no prefixes of 255 bits.
-  static constexpr std::uint64_t vacant = UINT64_MAX;
+  /// Open addressing with linear probing at a load of at most one half.
+  struct part {
+    std::vector<slot> slots;
+    std::vector<eid_route> routes;
+  };
+  /// What a lookup needs of a part, without a look at that.
+  struct part_view {
+    const slot* slots = nullptr;
+    const eid_route* routes = nullptr;
+    std::size_t mask = 0;
+  };
+  struct head_table {
+    std::vector<std::uint32_t> by_head;
+    /// Copies of the IPv4 routes of up to 16 bits.
+    std::vector<eid_route> short_routes;
+  };
 
-  explicit eid_table(std::vector<eid_route> routes) : routes_{std::move(routes)} {}
-  [[nodiscard]] expected<void, eid_table_error> index();
-  [[nodiscard]] bool index_v4(std::uint32_t route);
-  [[nodiscard]] bool index_v6(std::uint32_t route);
-  void index_heads();
+  [[nodiscard]] static key key_of(std::uint32_t tenant, const ip_prefix& prefix) noexcept;
+  [[nodiscard]] static std::uint64_t hash_of(key of) noexcept {
+    return of * 0x9e37'79b9'7f4a'7c15u; // Fibonacci hashing (Knuth, TAOCP 6.4): its high bits count
+  }
+  [[nodiscard]] static std::size_t part_of(key of) noexcept { return hash_of(of) >> (64 - part_bits); }
+  /// Where its search begins among `mask + 1` slots.
+  [[nodiscard]] static std::size_t home_of(key of, std::size_t mask) noexcept {
+    return (hash_of(of) << part_bits >> 32) * (mask + 1) >> 32;
+  }
+  template <class Confirm>
+  [[nodiscard]] const eid_route* find(key wanted, Confirm&& is_it) const noexcept;
+
+  eid_table() = default;
   [[nodiscard]] const eid_route* lookup_v4(std::uint32_t tenant, std::uint32_t address) const noexcept {
     const auto* of = of_tenant(tenant);
     return of == nullptr ? nullptr : of->lookup_v4(address);
   }
   [[nodiscard]] const eid_route* search_v4(const tenant_routes& of, std::uint32_t address) const noexcept;
   [[nodiscard]] const eid_route* lookup_v6(std::uint32_t tenant, const ip_address& address) const noexcept;
-  [[nodiscard]] const eid_route* find_v6(std::uint32_t tenant, const ip_prefix& prefix) const noexcept;
-  [[nodiscard]] tenant_routes* of_tenant(std::uint32_t tenant) noexcept {
-    return const_cast<tenant_routes*>(std::as_const(*this).of_tenant(tenant));
-  }
-  [[nodiscard]] std::size_t v4_slot_of(std::uint64_t key) const noexcept {
-    return key * 0x9e37'79b9'7f4a'7c15u >> v4_shift_; // Fibonacci hashing (Knuth, TAOCP 6.4)
-  }
 
-  std::vector<eid_route> routes_;
   /// By tenant.
   std::vector<tenant_routes> tenants_;
-  /// Open addressing with linear probing at a load of at most one half.
-  std::vector<v4_slot> v4_slots_;
-  unsigned v4_shift_ = 63;
-  /// The same; a slot holds a route's index + 1, 0 is empty.
-  std::vector<std::uint32_t> v6_slots_;
+  std::array<part_view, std::size_t{1} << part_bits> views_;
+  /// Those that have routes.
+  std::vector<std::shared_ptr<const part>> parts_;
 };
 
 } // namespace glocal::dataplane

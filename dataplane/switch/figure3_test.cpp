@@ -42,15 +42,15 @@ public:
     add("dc1", "192.0.2.1", {{"fw1", 2, 3}, {"fw2", 4, 5}});
     add("dc2", "192.0.3.1", {{"opt1", 2, 3}});
     add("internet", "192.0.4.1", {});
-    std::vector<ip_address> rlocs;
+    std::vector<eid_route> rlocs;
     for (const auto& each : nodes)
-      rlocs.push_back(parse_ip(each.rloc).value());
-    rlocs.push_back(parse_ip(site_rloc).value());
+      rlocs.push_back(route_to_rloc(parse_ip(each.rloc).value()));
+    rlocs.push_back(route_to_rloc(parse_ip(site_rloc).value(), far_end::site));
     auto site = remote_route("192.168.1.0/24", site_rloc);
     site.behind = far_end::site;
     for (auto& each : nodes) {
       const bool is_subscriber = each.name == "subscriber", is_internet = each.name == "internet";
-      each.edge.order(set_known_rlocs{rlocs, {rlocs.back()}});
+      each.edge.order(set_known_rlocs{eid_table::make(rlocs).value()});
       each.edge.order(set_classifier{http_service()});
       each.edge.order(set_mappings{
           eid_table::make(

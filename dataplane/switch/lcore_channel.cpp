@@ -23,7 +23,7 @@ struct validity {
   bool operator()(const remove_port& order) const noexcept { return order.id < max_ports; }
   bool operator()(const set_classifier& order) const noexcept { return order.rules != nullptr; }
   bool operator()(const set_mappings& order) const noexcept { return order.table != nullptr; }
-  bool operator()(const set_known_rlocs&) const noexcept { return true; }
+  bool operator()(const set_known_rlocs& order) const noexcept { return order.table != nullptr; }
   bool operator()(const set_detours& order) const noexcept {
     return std::ranges::all_of(order.ways, [](const detour& way) {
       return way.through < max_ports && !way.to.is_unspecified() && !way.to.is_multicast();
@@ -74,10 +74,6 @@ expected<void, submit_error> lcore_channel::submit(command&& order) {
   reclaim();
   if (!is_valid(order))
     return unexpected{submit_error::invalid};
-  if (auto* known = std::get_if<set_known_rlocs>(&order)) { // the lcore searches them by halves
-    std::ranges::sort(known->rlocs);
-    std::ranges::sort(known->sites);
-  }
   if (!commands_.push(std::move(order)))
     return unexpected{submit_error::busy};
   if (commands_.disarm())

@@ -136,16 +136,16 @@ struct lcore_bench {
 
 TEST_CASE("commands reach all lcores or none") {
   lcore_bench edge{2, 2};
-  REQUIRE(edge.border.submit(set_known_rlocs{}).has_value());
+  REQUIRE(edge.border.submit(known_rlocs({})).has_value());
   // One more for one of the lcores alone: it is full then.
   const auto flow = parsed(request().build()).tuple;
   REQUIRE(edge.border.submit(remove_flow{0, flow}).has_value());
   const auto full = edge.spread.owner_of(flow.source, flow.destination);
-  CHECK(edge.border.submit(set_known_rlocs{}).error() == submit_error::busy);
+  CHECK(edge.border.submit(known_rlocs({})).error() == submit_error::busy);
   CHECK_FALSE(edge.border.channel(full).has_room());
   CHECK(edge.border.channel(1 - full).has_room());
   edge.run();
-  CHECK(edge.border.submit(set_known_rlocs{}).has_value());
+  CHECK(edge.border.submit(known_rlocs({})).has_value());
 }
 
 TEST_CASE("a check is sent once, by the lcore its answer comes to") {

@@ -92,9 +92,8 @@ struct set_mappings {
 
 /// The RLOCs that may send to this edge: what comes from others is not decapsulated. Replaces the former set.
 struct set_known_rlocs {
-  std::vector<ip_address> rlocs;
-  /// Those among them that are LISP sites and none of our edges: their traffic is looked at as a host's is.
-  std::vector<ip_address> sites{};
+  /// Each as a route_to_rloc(). Traffic of a LISP site that is none of our edges is looked at as a host's is.
+  std::shared_ptr<const eid_table> table;
 };
 
 /// How an edge with several RLOCs is sent to now: `rloc` is the one it is known by, `to` the one that answers, and

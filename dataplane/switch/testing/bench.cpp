@@ -167,6 +167,13 @@ eid_route remote_route(std::string_view prefix, std::string_view rloc, std::uint
   return {tenant, parse_prefix(prefix).value(), no_port, parse_ip(rloc).value()};
 }
 
+set_known_rlocs known_rlocs(std::initializer_list<std::string_view> rlocs) {
+  std::vector<eid_route> routes;
+  for (const auto rloc : rlocs)
+    routes.push_back(route_to_rloc(parse_ip(rloc).value()));
+  return {eid_table::make(routes).value()};
+}
+
 path_hop local_hop(port_id in_arm, port_id out_arm) {
   return {true, in_arm, out_arm, {}};
 }

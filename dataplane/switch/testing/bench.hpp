@@ -92,6 +92,8 @@ void introduce(bench& at, port_id port, std::string_view address, std::string_vi
 
 [[nodiscard]] eid_route local_route(std::string_view prefix, port_id port, std::uint32_t tenant = 0);
 [[nodiscard]] eid_route remote_route(std::string_view prefix, std::string_view rloc, std::uint32_t tenant = 0);
+/// All of them edges.
+[[nodiscard]] set_known_rlocs known_rlocs(std::initializer_list<std::string_view> rlocs);
 [[nodiscard]] path_hop local_hop(port_id in_arm, port_id out_arm);
 [[nodiscard]] path_hop remote_hop(std::string_view rloc);
 

@@ -23,8 +23,7 @@ struct edge : bench {
     order(add_port{underlay(under, "192.0.1.1/24", "192.0.1.254")});
     order(add_port{arm(in_arm, port_kind::vnf_in, "169.254.1.1/30", "169.254.1.2")});
     order(add_port{arm(out_arm, port_kind::vnf_out, "169.254.2.1/30", "169.254.2.2")});
-    order(set_known_rlocs{
-        {parse_ip("192.0.2.1").value(), parse_ip(another_edge).value(), parse_ip("192.0.1.1").value()}});
+    order(known_rlocs({"192.0.2.1", another_edge, "192.0.1.1"}));
     order(set_classifier{http_service()});
     order(set_mappings{routes()});
     introduce(*this, host, "10.1.0.7", "10.1.0.1");
