@@ -191,10 +191,14 @@ void print(const bench::match_row& of) {
 }
 
 void print(const row& of) {
-  std::printf("%9zu %9zu %5zu  %-5s %-5s %8.2f %8.2f %6.0f%% %8.2f %6.1fx %7.0f %6.1f%% %6.1f%%\n", of.what.rules,
-              of.what.flows, of.frame_bytes, of.exact_match ? "on" : "off", of.encapsulates ? "lisp" : "-", of.mpps,
-              of.testpmd_mpps, of.of_testpmd * 100, of.openvswitch_mpps, of.of_openvswitch, of.cycles, of.hits * 100,
-              of.drops * 100);
+  std::printf("%9zu %9zu %5zu  %-5s %-5s %8.2f %8.2f %6.0f%% ", of.what.rules, of.what.flows, of.frame_bytes,
+              of.exact_match ? "on" : "off", of.encapsulates ? "lisp" : "-", of.mpps, of.testpmd_mpps,
+              of.of_testpmd * 100);
+  if (of.openvswitch_mpps > 0)
+    std::printf("%8.2f %6.1fx", of.openvswitch_mpps, of.of_openvswitch);
+  else
+    std::printf("%8s %7s", "-", "-");
+  std::printf(" %7.0f %6.1f%% %6.1f%%\n", of.cycles, of.hits * 100, of.drops * 100);
   std::fflush(stdout);
 }
 

@@ -83,10 +83,15 @@ std::optional<std::size_t> eid_editor::slot_of(const own_part& in, std::uint32_t
 }
 
 eid_table::part& eid_editor::writable(own_part& part) {
-  if (std::exchange(part.is_shared, false))
-    part.now = std::make_shared<eid_table::part>(*part.now);
-  else if (!part.now)
-    part.now = std::make_shared<eid_table::part>();
+  if (part.now && !part.is_shared)
+    return *part.now;
+  const auto former = std::exchange(part.now, std::make_shared<eid_table::part>());
+  part.is_shared = false;
+  if (former) {
+    part.now->slots = former->slots;
+    part.now->routes.reserve(former->routes.size() + 8); // or the next route has them all copied once more
+    part.now->routes = former->routes;
+  }
   return *part.now;
 }
 

@@ -66,6 +66,7 @@ TEST_CASE("of many prefixes of any length, the longest wins for every tenant") {
       known[{tenant, prefix}] = {tenant, prefix, static_cast<port_id>(i % max_ports), {}};
     }
     std::vector<eid_route> routes;
+    routes.reserve(known.size());
     for (const auto& [key, route] : known)
       routes.push_back(route);
     const auto table = eid_table::make(routes).value();

@@ -115,7 +115,8 @@ struct lcore_bench {
   }
 
   void order(command what) {
-    REQUIRE(border.submit(std::move(what)).has_value());
+    const auto taken = border.submit(std::move(what));
+    REQUIRE(taken.has_value());
     run();
   }
   /// Each lcore does what it was told.
@@ -229,7 +230,8 @@ TEST_CASE("lcores on threads are one switch: each flow is asked about once, wher
   std::set<hold_id> holds;
   int asked = 0;
   const auto end = std::chrono::steady_clock::now() + std::chrono::seconds{60};
-  while ((asked < connections || sent() < before + 2 * connections) && std::chrono::steady_clock::now() < end)
+  while ((asked < connections || sent() < before + std::size_t{2} * connections) &&
+         std::chrono::steady_clock::now() < end)
     for (const auto& news : std::span{events}.first(edge.border.poll(events))) {
       const auto& question = std::get<packet_in>(news);
       ++asked;
@@ -243,7 +245,7 @@ TEST_CASE("lcores on threads are one switch: each flow is asked about once, wher
     each.join();
   CHECK(asked == connections);
   CHECK(holds.size() == connections);
-  CHECK(sent() == before + 2 * connections);
+  CHECK(sent() == before + std::size_t{2} * connections);
   const auto& counted = edge.border.statistics();
   CHECK(counted.flows_installed.value() == connections);
   for (std::size_t i = 0; i < count; ++i)
