@@ -68,26 +68,30 @@ class slot_finder {
 public:
   explicit slot_finder(const node::cluster_state& state) : state_{state} {}
 
-  /// All of a slot, from the node that serves it. Nothing, and the reason printed, when none does.
-  std::optional<std::string> take(std::uint64_t slot) {
-    const auto end = clock::now() + slot_patience;
-    const auto target = "/api/v1/store/slot?slot=" + std::to_string(slot);
+  /// Writes all of a slot, from the node that serves it; anew, when that breaks off. @error the exit code; the reason
+  /// is printed.
+  expected<node::backup_slot, int> copy(std::uint64_t slot, node::backup_writer& to) {
+    std::optional<clock::time_point> end;
     std::string why = "no node serves it";
     while (!was_interrupted()) {
       if (const auto at = primaries_.find(slot); at != primaries_.end()) {
-        auto said = node::call_node(socket_of(state_, at->second), target, std::nullopt, slot_timeout);
-        if (said && said->status == 200)
-          return std::move(said->body);
-        why = said ? "node " + at->second + ": " + cell(at_error(said->body)) : "node " + at->second + " is gone";
+        const auto added = to.add(slot, [&](const auto& write) { why = fetch(slot, at->second, write); });
+        if (!added) {
+          complain(added.error());
+          return unexpected{int{failed}};
+        }
+        if (*added)
+          return **added;
       }
-      if (clock::now() >= end)
-        break;
+      end = end.value_or(clock::now() + slot_patience); // from the first failure on: a large slot takes longer
+      if (clock::now() >= *end && !was_interrupted()) {
+        complain("slot " + std::to_string(slot) + " can't be read: " + why);
+        return unexpected{int{unreachable}};
+      }
       std::this_thread::sleep_for(retry_pause);
       look();
     }
-    if (!was_interrupted())
-      complain("slot " + std::to_string(slot) + " can't be read: " + why);
-    return std::nullopt;
+    return unexpected{int{interrupted}};
   }
   /// Asks all nodes what they serve. @return how many slots the store has; 0 when nobody says so.
   std::uint64_t look() {
@@ -116,6 +120,17 @@ public:
   [[nodiscard]] bool is_on_etcd() const { return on_etcd_; }
 
 private:
+  /// @return what to say if that was not all of the slot.
+  [[nodiscard]] std::string fetch(std::uint64_t slot, const std::string& from,
+                                  const node::backup_writer::text_sink& write) const {
+    const auto said =
+        node::fetch_from_node(socket_of(state_, from), "/api/v1/store/slot?slot=" + std::to_string(slot), slot_timeout,
+                              [&](std::string_view piece) { return !was_interrupted() && write(piece); });
+    if (!said)
+      return "node " + from + " is gone";
+    return said->status == 200 ? "what node " + from + " gave of it is not whole"
+                               : "node " + from + ": " + cell(at_error(said->body));
+  }
   static json at_error(const std::string& body) {
     const auto value = json::parse(body, nullptr, false);
     return at(value, {"error"});
@@ -156,16 +171,9 @@ int store_backup(const backup_options& options) {
   progress shown{"backup"};
   std::uint64_t rows = 0;
   for (std::uint64_t slot = 0; slot < count; ++slot) {
-    const auto content = slots.take(slot);
-    if (was_interrupted())
-      return interrupted;
-    if (!content)
-      return unreachable;
-    const auto added = writer->add(slot, *content);
-    if (!added) {
-      complain(added.error());
-      return failed;
-    }
+    const auto added = slots.copy(slot, *writer);
+    if (!added)
+      return added.error();
     rows += added->entries;
     shown.say(slot + 1, count, rows);
   }

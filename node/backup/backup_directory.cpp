@@ -10,6 +10,7 @@
 #include <cstring>
 #include <fstream>
 #include <map>
+#include <memory>
 #include <optional>
 #include <utility>
 
@@ -33,26 +34,27 @@ std::string text_of_errno(const fs::path& path) {
   return path.string() + ": " + std::strerror(errno);
 }
 
-/// Written and synced: what finish() renames survives a loss of power.
-expected<void, std::string> write_synced(const fs::path& path, std::string_view text) {
-  const int fd = ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-  if (fd < 0)
+/// A new file of what `give(sink)` gives, and synced: what finish() renames survives a loss of power.
+expected<void, std::string> write_synced(const fs::path& path,
+                                         const std::function<void(const backup_writer::text_sink&)>& give) {
+  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file{std::fopen(path.c_str(), "wxe"), std::fclose};
+  if (!file || ::fchmod(::fileno(file.get()), 0600) != 0)
     return unexpected{text_of_errno(path)};
-  bool good = true;
-  while (good && !text.empty()) {
-    const auto put = ::write(fd, text.data(), text.size());
-    if (put < 0 && errno == EINTR)
-      continue;
-    good = put >= 0;
-    if (good)
-      text.remove_prefix(static_cast<std::size_t>(put));
-  }
-  good = good && ::fsync(fd) == 0;
-  auto why = good ? std::string{} : text_of_errno(path);
-  ::close(fd);
-  if (!good)
+  std::string why;
+  give([&](std::string_view text) {
+    if (why.empty() && std::fwrite(text.data(), 1, text.size(), file.get()) != text.size())
+      why = text_of_errno(path);
+    return why.empty();
+  });
+  if (!why.empty())
     return unexpected{std::move(why)};
+  if (std::fflush(file.get()) != 0 || ::fsync(::fileno(file.get())) != 0)
+    return unexpected{text_of_errno(path)};
   return {};
+}
+
+expected<void, std::string> write_synced(const fs::path& path, const std::string& text) {
+  return write_synced(path, [&](const auto& sink) { sink(text); });
 }
 
 expected<void, std::string> sync_directory(const fs::path& path) {
@@ -197,20 +199,37 @@ backup_writer::~backup_writer() {
     fs::remove_all(partial_, ignored); // ours: create() made it
 }
 
-expected<backup_slot, std::string> backup_writer::add(std::uint64_t slot, std::string_view content) {
-  const auto end = content.find('\n');
-  const auto head = json::parse(content.substr(0, end), nullptr, false);
+expected<std::optional<backup_slot>, std::string>
+backup_writer::add(std::uint64_t slot, const std::function<void(const text_sink&)>& give) {
+  const auto path = partial_ / file_of(slot);
+  sha256 sum;
+  std::string first_line;
+  std::uint64_t bytes = 0, lines = 0;
+  bool ends_line = false;
+  auto written = write_synced(path, [&](const text_sink& write) {
+    give([&](std::string_view piece) {
+      if (lines == 0 && first_line.size() < max_line_bytes)
+        first_line += piece.substr(0, piece.find('\n'));
+      bytes += piece.size();
+      lines += static_cast<std::uint64_t>(std::ranges::count(piece, '\n'));
+      ends_line = piece.empty() ? ends_line : piece.back() == '\n';
+      sum.add(piece);
+      return write(piece);
+    });
+  });
+  if (!written)
+    return unexpected{std::move(written.error())};
+  const auto head = json::parse(first_line, nullptr, false);
   const auto named = number(head, "slot"), revision = number(head, "revision"), entries = number(head, "entries"),
              leases = number(head, "leases");
-  const auto lines = static_cast<std::uint64_t>(std::count(content.begin(), content.end(), '\n'));
-  if (named != slot || !revision || !entries || !leases || lines != 1 + *leases + *entries || !content.ends_with('\n'))
-    return unexpected{"what the node gave of slot " + std::to_string(slot) + " is not whole"};
-  backup_slot out{slot, *revision, *entries, *leases, content.size(), file_of(slot)};
-  if (auto written = write_synced(partial_ / out.file, content); !written)
-    return unexpected{std::move(written.error())};
-  sums_ += sha256_hex(content) + "  " + out.file + '\n';
-  manifest_.slots.push_back(out);
-  return out;
+  if (named != slot || !revision || !entries || !leases || lines != 1 + *leases + *entries || !ends_line) {
+    if (::unlink(path.c_str()) != 0)
+      return unexpected{text_of_errno(path)};
+    return std::optional<backup_slot>{};
+  }
+  sums_ += sum.hex() + "  " + file_of(slot) + '\n';
+  manifest_.slots.push_back({slot, *revision, *entries, *leases, bytes, file_of(slot)});
+  return std::optional{manifest_.slots.back()};
 }
 
 expected<backup_manifest, std::string> backup_writer::finish() {
@@ -241,7 +260,7 @@ expected<backup_reader, std::string> backup_reader::open(const fs::path& directo
   auto manifest = parse_manifest(*content);
   if (!manifest)
     return wrong(manifest_name, manifest.error());
-  const auto sums = read_small(directory / sums_name);
+  auto sums = read_small(directory / sums_name);
   if (!sums)
     return unexpected{std::move(sums.error())};
   std::map<std::string, std::string, std::less<>> expected_sums;

@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -51,8 +52,14 @@ public:
   backup_writer(backup_writer&& other) noexcept;
   backup_writer& operator=(backup_writer&&) = delete;
 
-  /// @param text as GET /api/v1/store/slot gives it. @error it is not of `slot` or not whole; a disk's error.
-  [[nodiscard]] expected<backup_slot, std::string> add(std::uint64_t slot, std::string_view text);
+  /// Takes the next piece of a text; false when no more is wanted.
+  using text_sink = std::function<bool(std::string_view)>;
+  /// Writes a slot as it comes; nothing of it stays in memory.
+  /// @param give is to give its text, as of GET /api/v1/store/slot.
+  /// @return none when that was not of `slot`, or not whole: nothing is left of it, and it may be added again.
+  /// @error a disk's.
+  [[nodiscard]] expected<std::optional<backup_slot>, std::string>
+  add(std::uint64_t slot, const std::function<void(const text_sink&)>& give);
   /// REQUIRES: every slot was added. @error a disk's.
   [[nodiscard]] expected<backup_manifest, std::string> finish();
 

@@ -45,6 +45,16 @@ const std::string first = R"({"slot":0,"revision":7,"epoch":1,"index":9,"leases"
 )";
 const std::string second = "{\"slot\":1,\"revision\":0,\"epoch\":1,\"index\":1,\"leases\":0,\"entries\":0}\n";
 
+/// In pieces that end anywhere. Whether it was whole.
+bool add(backup_writer& to, std::uint64_t slot, std::string_view text) {
+  const auto added = to.add(slot, [&](const auto& take) {
+    for (std::size_t at = 0; at < text.size(); at += 7)
+      take(text.substr(at, 7));
+  });
+  REQUIRE(added);
+  return added->has_value();
+}
+
 void write_backup(const scratch& where) {
   backup_manifest head;
   head.cluster = "lab";
@@ -52,8 +62,9 @@ void write_backup(const scratch& where) {
   head.created = "2026-01-31T12:00:00Z";
   auto writer = backup_writer::create(where.backup(), head);
   REQUIRE(writer);
-  REQUIRE(writer->add(0, first));
-  REQUIRE(writer->add(1, second));
+  REQUIRE_FALSE(add(*writer, 0, first.substr(0, first.size() / 2))); // its node died, and another is asked
+  REQUIRE(add(*writer, 0, first));
+  REQUIRE(add(*writer, 1, second));
   CHECK_FALSE(fs::exists(where.backup()));
   REQUIRE(writer->finish());
 }
@@ -99,7 +110,7 @@ TEST_CASE("a backup that breaks off leaves nothing, and none is written over ano
     auto writer = backup_writer::create(where.backup(), {});
     REQUIRE(writer);
     CHECK_FALSE(backup_writer::create(where.backup(), {}));
-    REQUIRE(writer->add(0, first));
+    REQUIRE(add(*writer, 0, first));
   }
   CHECK(fs::is_empty(where.path));
   write_backup(where);
@@ -112,12 +123,12 @@ TEST_CASE("what a node gave of a slot must be whole, and of that slot") {
   const scratch where;
   auto writer = backup_writer::create(where.backup(), {});
   REQUIRE(writer);
-  CHECK_FALSE(writer->add(1, first));
-  CHECK_FALSE(writer->add(0, first.substr(0, first.size() - 1)));
-  CHECK_FALSE(writer->add(0, first.substr(0, first.find("{\"table"))));
-  CHECK_FALSE(writer->add(0, ""));
-  CHECK_FALSE(writer->add(0, "nonsense\n"));
-  CHECK(writer->add(0, first));
+  CHECK_FALSE(add(*writer, 1, first));
+  CHECK_FALSE(add(*writer, 0, first.substr(0, first.size() - 1)));
+  CHECK_FALSE(add(*writer, 0, first.substr(0, first.find("{\"table"))));
+  CHECK_FALSE(add(*writer, 0, ""));
+  CHECK_FALSE(add(*writer, 0, "nonsense\n"));
+  CHECK(add(*writer, 0, first));
 }
 
 TEST_CASE("a damaged backup is refused with the file's name") {

@@ -17,15 +17,28 @@
 namespace glocal::node {
 namespace {
 
+struct http_client : httplib::Client {
+  http_client(const std::filesystem::path& socket, std::chrono::milliseconds timeout) : Client{socket.string()} {
+    set_address_family(AF_UNIX);
+    set_connection_timeout(timeout);
+    set_read_timeout(timeout);
+    set_write_timeout(timeout);
+  }
+};
+
+call_failure meaning(httplib::Error why) {
+  return why == httplib::Error::Connection || why == httplib::Error::ConnectionTimeout ? call_failure::not_sent
+                                                                                       : call_failure::unknown;
+}
+
+/// Of a head or of a refusal: no node says more.
+constexpr std::size_t most_said = std::size_t{64} << 10;
+
 /// @param how asks, and leaves what the node says in the string or in the result.
 expected<std::string, ask_error>
 talk(const std::filesystem::path& socket, const std::string& target, std::chrono::milliseconds timeout,
      const std::function<httplib::Result(httplib::Client&, const httplib::Headers&, std::string&)>& how) {
-  httplib::Client client{socket.string()};
-  client.set_address_family(AF_UNIX);
-  client.set_connection_timeout(timeout);
-  client.set_read_timeout(timeout);
-  client.set_write_timeout(timeout);
+  http_client client{socket, timeout};
   std::string body;
   const auto answer = how(client, {{"Host", "glocal"}}, body);
   if (!answer)
@@ -88,19 +101,30 @@ private:
 expected<node_answer, call_failure> call_node(const std::filesystem::path& socket, const std::string& target,
                                               const std::optional<std::string>& body,
                                               std::chrono::milliseconds timeout) {
-  httplib::Client client{socket.string()};
-  client.set_address_family(AF_UNIX);
-  client.set_connection_timeout(timeout);
-  client.set_read_timeout(timeout);
-  client.set_write_timeout(timeout);
+  http_client client{socket, timeout};
   const httplib::Headers headers{{"Host", "glocal"}};
-  const auto answer = body ? client.Post(target, headers, *body, "application/json") : client.Get(target, headers);
+  auto answer = body ? client.Post(target, headers, *body, "application/json") : client.Get(target, headers);
   if (answer)
     return node_answer{answer->status, std::move(answer->body)};
-  const auto why = answer.error();
-  return unexpected{why == httplib::Error::Connection || why == httplib::Error::ConnectionTimeout
-                        ? call_failure::not_sent
-                        : call_failure::unknown};
+  return unexpected{meaning(answer.error())};
+}
+
+expected<node_answer, call_failure> fetch_from_node(const std::filesystem::path& socket, const std::string& target,
+                                                    std::chrono::milliseconds silence,
+                                                    const std::function<bool(std::string_view)>& take) {
+  node_answer out;
+  const auto answer = http_client{socket, silence}.Get(
+      target, {{"Host", "glocal"}},
+      [&](const httplib::Response& head) {
+        out.status = head.status;
+        return true;
+      },
+      [&](const char* from, std::size_t size) {
+        return out.status == 200 ? take({from, size}) : out.body.append(from, size).size() <= most_said;
+      });
+  if (!answer)
+    return unexpected{meaning(answer.error())};
+  return out;
 }
 
 expected<node_answer, call_failure> stream_node(const std::filesystem::path& socket, const std::string& target,
@@ -108,8 +132,6 @@ expected<node_answer, call_failure> stream_node(const std::filesystem::path& soc
                                                 const std::function<bool(std::string_view)>& take,
                                                 const std::function<bool()>& go_on) {
   constexpr std::chrono::milliseconds step{100};
-  /// Of a head or of a refusal: no node says more.
-  constexpr std::size_t most = std::size_t{64} << 10;
   const connection node{socket};
   if (!node.is_connected() || !node.send("GET " + target + " HTTP/1.1\r\nHost: glocal\r\nConnection: close\r\n\r\n"))
     return unexpected{call_failure::not_sent};
@@ -123,7 +145,7 @@ expected<node_answer, call_failure> stream_node(const std::filesystem::path& soc
       heard = clock::now();
     if (out.status == 0) {
       const auto end = text.find("\r\n\r\n");
-      if (end == std::string::npos && text.size() < most)
+      if (end == std::string::npos && text.size() < most_said)
         continue;
       if (end == std::string::npos || text.size() < 12 || !text.starts_with("HTTP/1."))
         return unexpected{call_failure::unknown};
@@ -132,7 +154,7 @@ expected<node_answer, call_failure> stream_node(const std::filesystem::path& soc
     }
     if (out.status == 200 && !text.empty() && !take(std::exchange(text, {})))
       return out;
-    if (text.size() > most)
+    if (text.size() > most_said)
       return unexpected{call_failure::unknown};
   }
   if (out.status == 0)

@@ -51,6 +51,13 @@ enum class call_failure {
                                                             const std::optional<std::string>& body,
                                                             std::chrono::milliseconds timeout);
 
+/// `GET target` whose answer may be larger than memory: with status 200 its body goes to `take`, which ends the call by
+/// saying false. Ends too when nothing came for `silence`.
+[[nodiscard]] expected<node_answer, call_failure> fetch_from_node(const std::filesystem::path& socket,
+                                                                  const std::string& target,
+                                                                  std::chrono::milliseconds silence,
+                                                                  const std::function<bool(std::string_view)>& take);
+
 /// `GET target` whose answer is a stream that ends with its connection; gives what comes to `take`. Ends when the node
 /// does, when `take` returns false, when nothing came for `silence`, or when `go_on`, which is asked every 100 ms, says
 /// so. @return the answer's status; its body, when that is not 200.
