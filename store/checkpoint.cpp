@@ -13,7 +13,7 @@ bool checkpoint::read(cursor& next, const std::function<bool(const shared_entry&
     if ((spilled & set_of(in)) == 0)
       continue;
     bool goes_on = true;
-    stored->scan(in, {}, std::string{next.from}, [&](const shared_entry& row) {
+    stored->scan(in, prefix, std::string{std::max(next.from, prefix)}, [&](const shared_entry& row) {
       goes_on = std::ranges::binary_search(outdated, table_and_key(row), {}, table_and_key) || visit(row);
       if (!goes_on)
         next.from = key_after(row.key());

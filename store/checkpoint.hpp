@@ -1,6 +1,6 @@
 #pragma once
 // The state of one slot at one position of its log, to be read through while the slot goes on: by a replica that
-// catches up, and by a backup.
+// catches up, by a backup, and, of some rows of one table, by a watch that begins.
 //
 // Of a table that memory holds whole it shares the rows. Of any other it has the engine's files as they were, and the
 // changes that these lacked. Immutable, so thread-safe; the engine keeps what it needs as long as it lives.
@@ -34,6 +34,8 @@ struct checkpoint {
   table_set spilled = 0;
   std::shared_ptr<const stored_rows> stored{};
   std::vector<shared_entry> outdated{};
+  /// Of all its keys.
+  std::string prefix{};
 
   /// Gives the rows from `next` on, lapsed ones too, in no order but always in the same, until `visit` says false.
   /// @return whether it has come to the end. Throws rows_lost.

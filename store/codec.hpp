@@ -35,6 +35,7 @@ enum class frame_kind : std::uint16_t {
   register_reply = 0x010e,
   confirm_round = 0x010f,
   watch_hold = 0x0110,
+  watch_taken = 0x0111,
 };
 
 using batch_reply = expected<std::vector<op_result>, store_error>;
@@ -118,7 +119,8 @@ struct node_watch_reply {
   /// Unavailable because of these, which the node can't serve now; the others it could.
   std::vector<slot_id> refused{};
 };
-/// After a frame watch_hold, which has the body of a watch_cancel, a stream sends nothing for so long.
+/// After a frame watch_hold, which has the body of a watch_cancel, a stream sends nothing for so long. So it does
+/// after a frame that ends amid a snapshot, until its client says watch_taken, with the same body.
 inline constexpr std::chrono::milliseconds watch_hold_time{200};
 struct watch_cancel {
   subscription_id subscription = 0;

@@ -75,7 +75,7 @@ private:
   template <class Call>
   std::optional<store_error> done(Call call) {
     std::optional<expected<void, store_error>> out;
-    call([&](expected<void, store_error> result) { out = std::move(result); });
+    call([&](expected<void, store_error> result) { out = result; });
     const auto result = wait(out);
     return result ? std::nullopt : std::optional{result.error()};
   }
@@ -213,7 +213,7 @@ inline void check_store_contract(contract_fixture& fixture) {
       all.emplace_back(put_op{table::instances, "b/" + std::to_string(i), "other prefix"});
       all.emplace_back(put_op{table::status, key, "other table"});
     }
-    REQUIRE(probe.execute(std::move(all)));
+    REQUIRE(probe.execute(all));
     for (const std::size_t limit : {1, 7, 100, 0}) {
       rows seen;
       std::string continuation;

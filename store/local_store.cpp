@@ -89,8 +89,8 @@ void local_store::scan(table from, std::string prefix, std::size_t limit, std::s
       size += payload_bytes(row);
       page.entries.push_back(std::move(row));
     }
-    if (scanned_->more) {
-      page.continuation = encode_position({position->slot, page.entries.back().key});
+    if (scanned_->more_after) {
+      page.continuation = encode_position({position->slot, *scanned_->more_after});
       break;
     }
   }

@@ -2,10 +2,12 @@
 // What callers ask of one slot and are told by it: the vocabulary that slot_state (one copy) and replica (several)
 // share, so that whoever drives a slot need not care which it is. Plain values.
 
+#include "store/checkpoint.hpp"
 #include "store/engine.hpp"
 #include "store/operation_list.hpp"
 #include "store/types.hpp"
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -37,7 +39,7 @@ struct scan_event {
   table from{};
   std::string prefix, after;
   std::size_t limit = limits::scan_page_entries;
-  /// A page holds at least one entry, whatever its size.
+  /// The first entry of a page may be larger.
   std::size_t max_bytes = limits::scan_page_bytes;
 };
 /// Starts a stream of records: from what follows revision `from`, or from a snapshot.
@@ -93,8 +95,8 @@ struct reply_action {
 struct scan_reply_action {
   request_id request = 0;
   std::vector<entry> entries;
-  /// There is more after the last of `entries`.
-  bool more = false;
+  /// The key after which the scan goes on; none at the end of the slot.
+  std::optional<std::string> more_after;
 };
 struct refuse_action {
   request_id request = 0;
@@ -103,7 +105,13 @@ struct refuse_action {
 struct publish_action {
   std::vector<subscription_id> subscriptions;
   std::vector<watch_record> records;
+  /// Of a snapshot with more entries than slot_options::told_at_once: they, to be read as they are needed. Each is a
+  /// record (snapshot_record), and they come before the last of `records`.
+  std::shared_ptr<const checkpoint> rows{};
 };
+[[nodiscard]] inline watch_record snapshot_record(slot_id slot, const shared_entry& row) {
+  return {watch_record::kind::snapshot_entry, slot, row.version(), row};
+}
 /// The first entry hangs on this lease now / none does any more: the node forwards renewals to holders only.
 struct lease_attached_action {
   lease_grant lease;

@@ -230,12 +230,12 @@ TEST_CASE("a scan page ends at its size limit but always moves on") {
   scan.max_bytes = 2500;
   auto page = only<scan_reply_action>(state.step(scan))[0];
   CHECK(page.entries.size() == 2);
-  CHECK(page.more);
+  CHECK(page.more_after == page.entries.back().key);
   scan.max_bytes = 1;
   scan.after = "k3";
   page = only<scan_reply_action>(state.step(scan))[0];
   CHECK(page.entries.size() == 1);
-  CHECK_FALSE(page.more);
+  CHECK_FALSE(page.more_after);
 }
 
 // Random operations against a disk that confirms late and loses its tail at a crash: no acknowledged write is ever

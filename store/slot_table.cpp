@@ -133,17 +133,21 @@ void slot_table::remove(const row_index::row& gone, changes& out) {
 
 scan_reply_action slot_table::scan(const scan_event& event) {
   ++counters_.scans;
-  scan_reply_action reply{event.request, {}, false};
-  std::size_t size = 0;
+  scan_reply_action reply{event.request, {}, std::nullopt};
+  std::size_t size = 0, passed = 0;
   scan(event.from, event.prefix, event.after, [&](const shared_entry& row) {
-    if (has_lapsed(row))
-      return true;
+    if (has_lapsed(row)) {
+      if (++passed >= most_passed)
+        reply.more_after = row.key();
+      return !reply.more_after;
+    }
     size += payload_bytes(row);
     // At least one entry, so that a page always moves on.
-    reply.more = reply.entries.size() >= event.limit || (size > event.max_bytes && !reply.entries.empty());
-    if (!reply.more)
+    if (!reply.entries.empty() && (reply.entries.size() >= event.limit || size > event.max_bytes))
+      reply.more_after = reply.entries.back().key;
+    else
       reply.entries.push_back(row);
-    return !reply.more;
+    return !reply.more_after;
   });
   return reply;
 }

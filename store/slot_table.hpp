@@ -106,7 +106,9 @@ public:
   [[nodiscard]] bool has_lapsed_rows() const noexcept { return !ended_.empty(); }
   [[nodiscard]] std::size_t lapsed_count() const noexcept;
 
+  /// A page ends early, even without an entry, when it has gone past `most_passed` lapsed rows.
   [[nodiscard]] scan_reply_action scan(const scan_event& event);
+  static constexpr std::size_t most_passed = 4096;
   /// As a get says it: ok or not_found. A cold row is in memory then.
   [[nodiscard]] row_result read(table in, std::string_view key);
   /// The same for the table and key of each of `gets`, whose memory is waited for together.
@@ -136,6 +138,9 @@ public:
   void count_expiry() noexcept { ++counters_.leases_expired; }
   /// Everything as it is now. Cost: O(rows in memory), some 20 ns each.
   [[nodiscard]] checkpoint make_checkpoint() const;
+  /// The rows of one table that have `prefix`, lapsed ones too; it says nothing of leases, nor how many rows there are.
+  /// Cost: O(rows of the table in memory).
+  [[nodiscard]] checkpoint make_checkpoint(table in, std::string prefix) const;
 
 private:
   struct table_rows {
@@ -175,6 +180,7 @@ private:
   void erase(const row_index::row& gone);
   /// Of one that was cold.
   const row_index::row& warm(shared_entry stored);
+  void add_rows(table in, checkpoint& to) const;
   void cool(const row_index::row& row);
   void trim(table_rows& rows, std::size_t keep, std::size_t& looks);
 

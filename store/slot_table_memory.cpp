@@ -109,26 +109,38 @@ void slot_table::trim(table_rows& rows, std::size_t keep, std::size_t& looks) {
     });
 }
 
+void slot_table::add_rows(table in, checkpoint& to) const {
+  const auto& rows = rows_of(in);
+  // Without a prefix no key is looked at.
+  const auto is_wanted = [&](const shared_entry& row) { return to.prefix.empty() || row.key().starts_with(to.prefix); };
+  if (rows.cold == 0)
+    return rows.memory.for_each([&](const row_index::row& row) {
+      if (is_wanted(row.now))
+        to.rows.push_back(row.now);
+    });
+  to.spilled |= set_of(in);
+  const auto is_newer = [&](const shared_entry& row) { return row.version() > flushed_ && is_wanted(row); };
+  rows.memory.for_each([&](const row_index::row& row) {
+    if (is_newer(row.now))
+      to.outdated.push_back(to.rows.emplace_back(row.now));
+  });
+  std::ranges::copy_if(rows.erased->all(), std::back_inserter(to.outdated), is_newer);
+  std::ranges::sort(to.outdated, {}, table_and_key);
+  if (!to.stored)
+    to.stored = stored_->frozen();
+}
+
+checkpoint slot_table::make_checkpoint(table in, std::string prefix) const {
+  checkpoint out{.index = index_, .prefix = std::move(prefix)};
+  add_rows(in, out);
+  return out;
+}
+
 checkpoint slot_table::make_checkpoint() const {
   checkpoint out{.index = index_, .row_count = entry_count() - lapsed_count()};
   out.rows.reserve(entry_count() - cold_count_);
-  for (const auto in : all_tables) {
-    const auto& rows = rows_of(in);
-    if (rows.cold == 0) {
-      rows.memory.for_each([&](const row_index::row& row) { out.rows.push_back(row.now); });
-      continue;
-    }
-    out.spilled |= set_of(in);
-    const auto is_newer = [this](const shared_entry& row) { return row.version() > flushed_; };
-    rows.memory.for_each([&](const row_index::row& row) {
-      if (is_newer(row.now))
-        out.outdated.push_back(out.rows.emplace_back(row.now));
-    });
-    std::ranges::copy_if(rows.erased->all(), std::back_inserter(out.outdated), is_newer);
-  }
-  std::ranges::sort(out.outdated, {}, table_and_key);
-  if (out.spilled != 0)
-    out.stored = stored_->frozen();
+  for (const auto in : all_tables)
+    add_rows(in, out);
   for (const auto& [id, held] : leases_)
     out.leases.push_back(record_of(id));
   for (const auto& [id, ended] : ended_)

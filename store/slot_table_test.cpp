@@ -147,7 +147,17 @@ TEST_CASE("a slot's table does what a sorted map does, through any operations") 
       const auto limit = 1 + roll(10);
       const auto page = subject.scan({1, in, prefix, after, limit});
       REQUIRE(page.entries == page_of(expected, in, prefix, after, limit));
-      REQUIRE(page.more == (page_of(expected, in, prefix, after, limit + 1).size() > limit));
+      REQUIRE(page.more_after.has_value() == (page_of(expected, in, prefix, after, limit + 1).size() > limit));
+      const auto frozen = subject.make_checkpoint(in, prefix);
+      std::vector<entry> read;
+      const auto take_one = [&](const shared_entry& row) {
+        read.push_back(row);
+        return false;
+      };
+      for (checkpoint::cursor next; !frozen.read(next, take_one);) {
+      }
+      std::ranges::sort(read, {}, &entry::key);
+      REQUIRE(read == page_of(expected, in, prefix, "", expected.size()));
       break;
     }
     case 6:

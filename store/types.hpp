@@ -169,7 +169,7 @@ enum class store_error : std::uint8_t {
 /// One page of a scan. Order: by slot, then by key; not by key alone.
 struct scan_page {
   std::vector<entry> entries;
-  /// Give it back for the next page; empty when this was the last.
+  /// Give it back for the next page, also when this one has few entries or none; empty when this was the last.
   std::string continuation;
 
   bool operator==(const scan_page&) const = default;

@@ -86,10 +86,19 @@ publish_action watch_hub::snapshot(subscription_id id, const subscription& of, c
   publish_action out{{id}, {}};
   if (compacted)
     out.records.push_back({watch_record::kind::compacted, slot_, history_of(of.of).floor, only_table(of.of)});
-  state.scan(of.of, of.prefix, {}, [&](const shared_entry& row) {
-    out.records.push_back({watch_record::kind::snapshot_entry, slot_, row.version(), row});
-    return true;
-  });
+  const auto marks = out.records.size();
+  // All of a large table is known to be too much, without the sorting that a first scan takes.
+  bool is_large = of.prefix.empty() && (state.tables_beyond(options_.told_at_once) & set_of(of.of)) != 0;
+  if (!is_large)
+    state.scan(of.of, of.prefix, {}, [&](const shared_entry& row) {
+      out.records.push_back(snapshot_record(slot_, row));
+      is_large = out.records.size() - marks > options_.told_at_once;
+      return !is_large;
+    });
+  if (is_large) {
+    out.records.resize(marks);
+    out.rows = std::make_shared<const checkpoint>(state.make_checkpoint(of.of, of.prefix));
+  }
   out.records.push_back({watch_record::kind::snapshot_end, slot_, at, only_table(of.of)});
   return out;
 }

@@ -15,7 +15,7 @@
 
 namespace glocal::store {
 
-/// Bounds of the history a slot keeps for watches that resume. Volatile tables keep none: they resume by snapshot.
+/// Bounds of what a slot keeps and does for watches. Volatile tables keep no history: they resume by snapshot.
 struct slot_options {
   /// Of each table.
   std::size_t history_changes = ~std::size_t{0};
@@ -23,6 +23,8 @@ struct slot_options {
   std::size_t history_bytes = std::size_t{256} << 20;
   /// Of table flows, which no node watches, and which changes a thousand times as often as all others.
   std::size_t flow_changes = 4096;
+  /// A snapshot of more rows is not made records here, which would stop the slot: see publish_action::rows.
+  std::size_t told_at_once = ~std::size_t{0};
 };
 
 class watch_hub {

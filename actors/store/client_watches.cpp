@@ -194,6 +194,9 @@ void client_watches::on_events(const std::string& from, store::watch_events&& ev
     return subscribe(name);
   }
   ++fed.sequence;
+  if (!events.records.empty() && events.records.back().what == store::watch_record::kind::snapshot_entry)
+    runtime::cast(&self_, transport_, address_of(*node),
+                  frame(frame_kind::watch_taken, store::watch_cancel{events.subscription}));
   std::vector<store::watch_event> out;
   watch.merge.deliver(events.subscription, std::move(events.records),
                       [&](const store::watch_event& event) { out.push_back(event); });

@@ -114,7 +114,7 @@ void shard_actor::hold(messages::hold_slot& begun) {
   if (slots_.size() <= id)
     slots_.resize(std::size_t{id} + 1);
   slots_[id] = std::make_unique<held_slot>(
-      store::replica{id, self, begun.options, std::move(begun.recovered), around_.epochs, around_.turns});
+      held_slot{store::replica{id, self, begun.options, std::move(begun.recovered), around_.epochs, around_.turns}});
   auto& slot = at(id);
   slot.told.slot = id;
   count_rows(slot);

@@ -15,7 +15,7 @@
 // node while nothing is retried. What found a value for which the answer had no room has changed nothing, and is asked
 // again.
 //
-// Files: store_client.cpp; store_client_routes.cpp (where slots are); store_client_leases.cpp.
+// Files: store_client.cpp; store_client_routes.cpp (where slots are); store_client_leases.cpp; store_client_scans.cpp.
 
 #include "actors/store/client_watches.hpp"
 #include "actors/store/messages.hpp"
@@ -178,6 +178,10 @@ private:
   void settle(lease_call& lease);
   void regrant(item&& one, std::size_t node);
 
+  [[nodiscard]] static bool worth_a_retry(store::store_error why) noexcept {
+    using enum store::store_error;
+    return why == unavailable || why == overloaded || why == timeout;
+  }
   /// One attempt.
   void ask(std::size_t node, store::frame_kind kind, bytes body, store::timestamp deadline,
            const std::function<void(const runtime::wire_message&)>& then,

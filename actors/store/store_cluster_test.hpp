@@ -209,7 +209,7 @@ public:
   caf::actor add_client(const runtime::transport& at) {
     store_client_settings settings;
     settings.ring = ring;
-    const auto made = sim.own(sim.system().spawn<store_client>(settings, at));
+    auto made = sim.own(sim.system().spawn<store_client>(settings, at));
     at.directory->add(std::string{store_client_name}, made);
     return made;
   }

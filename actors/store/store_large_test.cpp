@@ -64,6 +64,40 @@ TEST_CASE_METHOD(fixture, "a watch gets tables that are larger than its connecti
   CHECK(copy.count(kind::put) == slots * rows);
 }
 
+TEST_CASE_METHOD(fixture, "what changes while a watch gets a large slot comes after it") {
+  const auto keys = keys_of(0, table::user, 3000);
+  fill(table::user, keys, std::string(5000, 'v'));
+  sim.advance(500ms);
+  delay_to_watcher(40ms);
+  contract_copy copy;
+  watch(copy, table::user);
+  sim.advance(100ms);
+  REQUIRE(!copy.rows.empty());
+  CHECK(copy.rows.size() * 5000 < 3 * watch_queue::frame_bytes); // one for each way there and back
+  fill(table::user, keys, "new");
+  sim.advance(5s);
+  CHECK(copy.count(kind::suspect) == 0);
+  CHECK(copy.count(kind::put) == 2 * keys.size());
+  CHECK(std::ranges::all_of(copy.rows, [](const auto& row) { return row.second == "new"; }));
+}
+
+TEST_CASE_METHOD(fixture, "a scan takes several pages to get past many rows that have lapsed") {
+  auto keys = keys_of(0, table::flows, 2 * store::slot_table::most_passed);
+  writer.grant_lease(7, 60s, [](auto) {});
+  sim.run();
+  fill(table::flows, keys, "old", 7);
+  const auto last = std::ranges::max(keys);
+  fill(table::flows, {last}, "stays");
+  writer.revoke_lease(7, [](auto) {});
+  sim.run();
+  store::contract_probe probe{*this};
+  const auto first = probe.scan(table::flows, "");
+  REQUIRE((first && first->entries.empty() && !first->continuation.empty()));
+  const auto second = probe.scan(table::flows, "", 0, first->continuation);
+  REQUIRE((second && second->entries.size() == 1));
+  CHECK(second->entries[0].key == last);
+}
+
 TEST_CASE_METHOD(fixture, "a watcher that falls too far behind loses its stream, and goes on without a gap") {
   constexpr std::size_t rows = 2500;
   contract_copy copy;

@@ -24,7 +24,7 @@ namespace {
 constexpr std::chrono::minutes load_patience{10};
 
 static_assert(static_cast<std::uint16_t>(frame_kind::batch_request) > runtime::kind_ranges::store &&
-              static_cast<std::uint16_t>(frame_kind::watch_hold) < runtime::kind_ranges::edge);
+              static_cast<std::uint16_t>(frame_kind::watch_taken) < runtime::kind_ranges::edge);
 
 std::shared_ptr<store::epoch_count> make_epoch_count() {
   std::random_device random;
@@ -259,14 +259,21 @@ void store_node::on_cast(const std::string& from, const runtime::wire_message& m
     messages::register_changed known{change->slot, {change->expected, std::move(*change->wanted)}};
     return on_register_change(known);
   }
-  const bool only_holds = static_cast<frame_kind>(message.kind) == frame_kind::watch_hold;
-  if (!only_holds && static_cast<frame_kind>(message.kind) != frame_kind::watch_cancel)
+  const auto kind = static_cast<frame_kind>(message.kind);
+  if (kind != frame_kind::watch_cancel && kind != frame_kind::watch_hold && kind != frame_kind::watch_taken)
     return note_error("a cast of kind " + std::to_string(message.kind) + " from " + from);
   const auto cancel = store::decode_watch_cancel(message.view());
   if (!cancel)
     return note_error("a malformed watch_cancel from " + from);
-  if (const auto at = stream_ids_.find({from, cancel->subscription}); at != stream_ids_.end())
-    only_holds ? hold_stream(at->second) : end_stream(at->second);
+  const auto at = stream_ids_.find({from, cancel->subscription});
+  if (at == stream_ids_.end())
+    return;
+  if (kind == frame_kind::watch_taken)
+    on_taken(at->second);
+  else if (kind == frame_kind::watch_hold)
+    hold_stream(at->second);
+  else
+    end_stream(at->second);
 }
 
 void store_node::on_replica_messages(const std::string& from, byte_view body) {
@@ -415,15 +422,15 @@ void store_node::handle(store::slot_id slot, store::scan_reply_action& action) {
   const bool full = scan.page.entries.size() >= scan.request.limit || scan.bytes >= store::limits::scan_page_bytes;
   const auto next = static_cast<store::slot_id>(slot + 1);
   // Order is by slot, whoever has it: on to the next one while this node is its primary, too.
-  if (!action.more && !full && serves(next)) {
+  if (!action.more_after && !full && serves(next)) {
     scan.request.slot = next;
     scan.request.after.clear();
     return walk_on(action.request, scan);
   }
-  if (action.more) {
+  if (action.more_after) {
     scan.page.more = true;
     scan.page.slot = slot;
-    scan.page.after = scan.page.entries.back().key;
+    scan.page.after = std::move(*action.more_after);
   } else if (next < states_.size()) {
     scan.page.more = true;
     scan.page.slot = next;

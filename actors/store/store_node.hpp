@@ -119,6 +119,11 @@ private:
     /// Slots that have much of the table: each is asked when what the one before had has left.
     std::vector<store_messages::slot_event> unasked{};
   };
+  struct stream_hold {
+    store::timestamp until;
+    /// Or until the client has taken the last frame.
+    bool until_taken = false;
+  };
   /// A node that has streams here.
   struct watcher {
     std::size_t streams = 0;
@@ -172,7 +177,10 @@ private:
   void tick_shards();
   void walk_on(store::request_id request, walking_scan& scan);
   void end_stream(store::subscription_id id);
-  void hold_stream(store::subscription_id id) { held_[id] = now() + store::watch_hold_time; }
+  void hold_stream(store::subscription_id id, bool until_taken = false) {
+    held_[id] = {now() + store::watch_hold_time, until_taken};
+  }
+  void on_taken(store::subscription_id id);
   void release_streams();
   void flush_streams();
   void send_records(const std::string& client, watcher& to);
@@ -234,13 +242,11 @@ private:
   std::map<std::pair<std::string, store::subscription_id>, store::subscription_id> stream_ids_;
   /// Of watchers_, those who have been given something since the last flush.
   std::set<std::string> dirty_;
-  /// Streams whose watchers want nothing until then.
-  std::map<store::subscription_id, store::timestamp> held_;
+  /// Streams whose watchers want nothing for now.
+  std::map<store::subscription_id, stream_hold> held_;
   /// Streams with slots that were not asked yet, and the one such slot whose answer is waited for.
   std::set<store::subscription_id> beginning_;
   std::optional<std::pair<store::subscription_id, store::slot_id>> asked_;
-  /// When it was asked, and when the next one may be.
-  store::timestamp asked_at_{}, asks_again_{};
   store::lease_book leases_;
   store::store_counters counters_;
 };

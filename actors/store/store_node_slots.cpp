@@ -50,6 +50,7 @@ void store_node::hold(store::slot_id slot, store::recovered_slot recovered) {
   // Histories have a sixteenth of what rows have.
   const auto share = std::max(storage_.memory_bytes / 16 / states_.size(), std::size_t{1} << 20);
   options.watches.history_bytes = std::min(options.watches.history_bytes, share);
+  options.watches.told_at_once = store_messages::slot_status::few_rows;
   options.catch_up_bytes =
       std::min(options.catch_up_bytes, std::max(storage_.memory_bytes / 2, options.retained_bytes));
   slots_.insert(std::ranges::lower_bound(slots_, slot), slot);

@@ -74,9 +74,9 @@ store_node::answer store_node::on_watch(const std::string& client, byte_view bod
   return reply({});
 }
 
-/// One at a time, of all streams: a shard does nothing else while it copies a slot's rows.
+/// One at a time, of all streams: a shard does nothing else while it lists a slot's rows.
 void store_node::ask_next_slot() {
-  if (asked_ || beginning_.empty() || now() < asks_again_)
+  if (asked_ || beginning_.empty())
     return;
   std::size_t queued = 0;
   for (const auto id : beginning_) {
@@ -89,7 +89,6 @@ void store_node::ask_next_slot() {
       continue;
     auto& [slot, event] = each.unasked.back();
     asked_ = {id, slot};
-    asked_at_ = now();
     to_slot(slot, std::move(event));
     each.unasked.pop_back();
     if (each.unasked.empty())
@@ -105,20 +104,13 @@ void store_node::handle(store::slot_id slot, store::publish_action& action) {
     if (at == streams_.end())
       continue;
     auto& each = at->second;
-    if (asked_ == std::pair{id, slot}) {
+    if (asked_ == std::pair{id, slot})
       asked_.reset();
-      // Most of the time is for those who write: one slot after the other left them 9,000 of 20,000 writes a second.
-      const auto rest = std::min<store::timestamp::duration>(4 * (now() - asked_at_), tick_period);
-      if (records->size() > store_messages::slot_status::few_rows) {
-        asks_again_ = now() + rest;
-        delayed_send(this, rest + std::chrono::milliseconds{1}, flush_atom_v);
-      }
-    }
     if (each.waiting.empty()) {
       watchers_.at(each.client).ready.push_back(id);
       dirty_.insert(each.client);
     }
-    each.waiting.add({records, *records});
+    each.waiting.add({records, *records}, action.rows);
     if (each.waiting.overflows())
       end_stream(id);
   }
@@ -144,11 +136,25 @@ void store_node::send_records(const std::string& client, watcher& to) {
     if (at == streams_.end() || at->second.waiting.empty() || held_.contains(id))
       continue;
     auto& each = at->second;
+    std::vector<store::shared_records> records;
+    try {
+      records = each.waiting.take_frame();
+    } catch (const store::rows_lost& lost) { // the streams of replicas that are out end with the next tick
+      for (const auto& shard : shards_)
+        send(shard, store_messages::disk_failed{lost.what()});
+      each.waiting = {};
+      ++each.sequence; // a gap, whatever comes
+      continue;
+    }
     auto events = runtime::make_message(static_cast<std::uint16_t>(frame_kind::watch_events),
-                                        store::encode(each.subscription, ++each.sequence, each.waiting.take_frame()));
+                                        store::encode(each.subscription, ++each.sequence, records));
     to.sent_bytes += runtime::flow_cost(events.view().size());
     runtime::cast(this, transport_, {client, std::string{store_client_name}}, std::move(events));
-    if (!each.waiting.empty())
+    // A window full of snapshot would stand before all that the client has asked for, a tenth of a second and more.
+    if (const auto& last = records.back().records;
+        !last.empty() && last.back().what == store::watch_record::kind::snapshot_entry && !each.waiting.is_urgent())
+      hold_stream(id, true);
+    else if (!each.waiting.empty())
       to.ready.push_back(id);
     if (to.sent_bytes >= burst_bytes) {
       to.full_since = now();
@@ -157,9 +163,16 @@ void store_node::send_records(const std::string& client, watcher& to) {
   }
 }
 
+void store_node::on_taken(store::subscription_id id) {
+  if (const auto held = held_.find(id); held != held_.end() && held->second.until_taken) {
+    held->second.until = {};
+    release_streams();
+  }
+}
+
 void store_node::release_streams() {
   const auto released = std::erase_if(held_, [this](const auto& held) {
-    if (held.second > now())
+    if (held.second.until > now())
       return false;
     const auto& client = streams_.at(held.first).client;
     watchers_.at(client).ready.push_back(held.first);

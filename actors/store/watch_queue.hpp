@@ -1,9 +1,11 @@
 #pragma once
-// The records of one stream that are still to be sent, taken in frames. Pure value.
+// The records of one stream that are still to be sent, taken in frames. Those of a large snapshot are made then, a
+// frame of them at a time: all of one slot at once kept writers waiting for a second.
 
 #include "store/few.hpp"
 #include "store/shared_records.hpp"
 
+#include <memory>
 #include <vector>
 
 namespace glocal::actors {
@@ -15,44 +17,33 @@ public:
   /// A client that is behind by more changes has to resume.
   static constexpr std::size_t most_behind_bytes = std::size_t{16} << 20;
 
-  /// REQUIRES: there are some.
-  void add(store::shared_records part) {
-    using kind = store::watch_record::kind;
-    const auto before = bytes_;
-    for (const auto& record : part.records)
-      bytes_ += size_of(record);
-    if (const auto last = part.records.back().what; last == kind::snapshot_end || last == kind::resumed)
-      beginning_bytes_ += bytes_ - before;
-    parts_.push_back(std::move(part));
-  }
-
-  [[nodiscard]] std::vector<store::shared_records> take_frame() {
-    std::vector<store::shared_records> out;
-    const auto left = bytes_ > frame_bytes ? bytes_ - frame_bytes : 0;
-    while (bytes_ > left) {
-      auto& first = *parts_.begin();
-      std::size_t count = 0;
-      while (count < first.records.size() && bytes_ > left)
-        bytes_ -= size_of(first.records[count++]);
-      out.push_back({first.owner, first.records.first(count)});
-      first.records = first.records.subspan(count);
-      if (first.records.empty())
-        parts_.pop_front();
-    }
-    if (empty())
-      *this = {};
-    return out;
-  }
+  /// @param records, rows as of a store::publish_action. REQUIRES: there are records.
+  void add(const store::shared_records& records, std::shared_ptr<const store::checkpoint> rows);
+  /// Throws store::rows_lost.
+  [[nodiscard]] std::vector<store::shared_records> take_frame();
 
   [[nodiscard]] bool empty() const noexcept { return bytes_ == 0; }
+  /// Of memory that it keeps. More than `frame_bytes` while a large snapshot is not read to its end.
   [[nodiscard]] std::size_t bytes() const noexcept { return bytes_; }
+  /// On its way to overflow.
+  [[nodiscard]] bool is_urgent() const noexcept { return bytes_ > beginning_bytes_ + most_behind_bytes / 8; }
   [[nodiscard]] bool overflows() const noexcept { return bytes_ > beginning_bytes_ + most_behind_bytes; }
 
 private:
-  /// 128: what Cap'n Proto adds.
-  static std::size_t size_of(const store::watch_record& record) noexcept { return payload_bytes(record.entry) + 128; }
+  struct unread_rows {
+    std::shared_ptr<const store::checkpoint> of;
+    store::checkpoint::cursor next{};
+  };
+  struct part {
+    store::shared_records told;
+    /// They come first. Mostly null.
+    std::shared_ptr<unread_rows> rows{};
+  };
 
-  store::few_queue<store::shared_records> parts_;
+  /// Adds to `taken`.
+  [[nodiscard]] store::shared_records read_rows(part& from, std::size_t& taken);
+
+  store::few_queue<part> parts_;
   /// All that waits; and of what slots begin with (snapshots, or what was missed), how much came since nothing did.
   std::size_t bytes_ = 0, beginning_bytes_ = 0;
 };

@@ -11,7 +11,7 @@ set_tests_properties(bench_store_smoke PROPERTIES LABELS bench TIMEOUT 120)
 
 # Each chore has to end, with all rows there. A slot is larger than a connection's window, and than the log that is kept.
 add_test(NAME store_upkeep COMMAND bench_store --upkeep 300000 --slots 8 --nodes 4 --rate 5000 --keys 1000 --reserve 0)
-# The same with four times the rows that memory holds.
+# The same with four times the rows that memory holds. A node has 145 to 240 MiB; with all its rows in memory, 345 and more.
 add_test(NAME store_upkeep_cold
-         COMMAND bench_store --upkeep 300000 --value-bytes 800 --memory 64 --slots 8 --nodes 4 --rate 2000 --keys 1000)
+         COMMAND bench_store --upkeep 300000 --value-bytes 800 --memory 64 --most-memory 320 --slots 8 --nodes 4 --rate 2000 --keys 1000)
 set_tests_properties(store_upkeep store_upkeep_cold PROPERTIES LABELS system TIMEOUT 400 RUN_SERIAL TRUE)

@@ -30,6 +30,7 @@ struct arguments {
   load_plan plan;
   double seconds = 10;
   std::size_t fail_overs = 0, upkeep_rows = 0, nodes = 3, slots = 64, reserve_mib = 1024, memory_mib = 0;
+  std::size_t most_peak_mib = 0;
   bool as_json = false, smoke = false, with_leader = false;
   std::string program;
   std::vector<std::string> only{"glocal", "etcd", "redis"}, chores = chore_names();
@@ -128,6 +129,8 @@ void run_upkeep(const arguments& given, json& rows) {
                         {"seconds", done.seconds},
                         {"takeovers", done.takeovers},
                         {"peak_mib", done.peak_mib}});
+    if (given.most_peak_mib > 0 && done.peak_mib > given.most_peak_mib)
+      throw std::runtime_error{done.name + ": a node had " + std::to_string(done.peak_mib) + " MiB of memory"};
     if (given.as_json)
       return;
     std::printf("%-10s %8.1f %10zu %8zu %21.0f %8.1f %8.1f %8.0f %8llu\n", done.name.c_str(), done.seconds,
@@ -237,6 +240,8 @@ int main(int argc, char** argv) {
   auto* upkeep = app.add_option(
       "--upkeep", given.upkeep_rows,
       "Instead: a store of so many flows is scanned, watched, loses nodes and gets them back, all under puts");
+  app.add_option("--most-memory", given.most_peak_mib, "MiB: the upkeep fails when a store node has more")
+      ->needs(upkeep);
   app.add_option("--chores", given.chores, "Of the upkeep")
       ->delimiter(',')
       ->check(CLI::IsMember(chore_names()))

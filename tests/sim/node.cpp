@@ -322,6 +322,11 @@ void node::carry_out(store::replica_action& action) {
   } else if (auto* elsewhere = std::get_if<store::redirect_action>(&action)) {
     finish(elsewhere->request, redirected{std::move(elsewhere->primary)});
   } else if (auto* told = std::get_if<store::publish_action>(&action)) {
+    if (store::checkpoint::cursor all; told->rows)
+      (void)told->rows->read(all, [&records = told->records](const store::shared_entry& row) {
+        records.insert(records.end() - 1, store::snapshot_record(records.back().slot, row));
+        return true;
+      });
     for (const auto id : told->subscriptions)
       if (const auto watcher = watchers_.find(id); watcher != watchers_.end())
         watcher->second(told->records);

@@ -73,6 +73,7 @@ world::world(const settings& what)
   // Small, so that what is rare with the real numbers happens in every run.
   around_.options.retained_entries = 20;
   around_.options.watches.history_changes = 60;
+  around_.options.watches.told_at_once = 2;
   around_.options.catch_up_bytes = 20'000;
   around_.options.swept_rows = 1;
   around_.options.message_entries = 16;

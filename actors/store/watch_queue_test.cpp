@@ -1,0 +1,47 @@
+#include "actors/store/watch_queue.hpp"
+
+#include <catch2/catch.hpp>
+
+using namespace glocal;
+using actors::watch_queue;
+using kind = store::watch_record::kind;
+
+namespace {
+
+store::shared_records records_of(std::initializer_list<kind> kinds) {
+  const auto all = std::make_shared<std::vector<store::watch_record>>();
+  for (const auto what : kinds)
+    all->push_back({what, 5, 1, {}});
+  return {all, *all};
+}
+
+} // namespace
+
+TEST_CASE("a large snapshot is read a frame at a time, between its marks and before what changed since") {
+  constexpr std::size_t rows = 400, value_bytes = 100'000;
+  auto snapshot = std::make_shared<store::checkpoint>();
+  const std::string value(value_bytes, 'v');
+  for (std::size_t i = 0; i < rows; ++i)
+    snapshot->rows.emplace_back(store::table::user, std::to_string(i), value, i + 1, 0);
+  const std::weak_ptr<const store::checkpoint> kept = snapshot;
+  watch_queue queue;
+  queue.add(records_of({kind::compacted, kind::snapshot_end}), std::move(snapshot));
+  queue.add(records_of({kind::put}), nullptr);
+  CHECK(queue.bytes() < 2 * watch_queue::frame_bytes);
+  std::vector<kind> told, wanted{kind::compacted};
+  while (!queue.empty()) {
+    REQUIRE((kept.expired() || queue.bytes() > watch_queue::frame_bytes));
+    std::size_t bytes = 0;
+    for (const auto& part : queue.take_frame())
+      for (const auto& record : part.records) {
+        REQUIRE(record.slot == 5);
+        told.push_back(record.what);
+        bytes += record.entry.value.size();
+      }
+    REQUIRE(bytes < watch_queue::frame_bytes + value_bytes);
+  }
+  wanted.insert(wanted.end(), rows, kind::snapshot_entry);
+  wanted.insert(wanted.end(), {kind::snapshot_end, kind::put});
+  CHECK(told == wanted);
+  CHECK(kept.expired());
+}
