@@ -24,6 +24,21 @@ TEST_CASE("a visitor is local from when the store says so until it says otherwis
   CHECK(route() == dataplane::eid_route{0, host, dataplane::no_port, rloc_of_dc});
 }
 
+TEST_CASE("a switch that was too far behind for more commands still hears where EIDs are, and whom to trust") {
+  world w;
+  const auto eid = parse_prefix("10.2.0.0/24").value();
+  const auto rloc = parse_ip("172.16.9.2").value();
+  w.fast_path.is_busy = true;
+  program_flows many;
+  many.refusals.resize(max_waiting_commands);
+  caf::anon_send(w.e1.directory->find(edge_names::switch_agent("e1")), std::move(many));
+  w.put(store::table::mappings, model::keys::mapping(0, eid), model::encode(model::eid_mapping{0, eid, "far", rloc}));
+  w.fast_path.is_busy = false;
+  w.pass(10ms);
+  CHECK(w.fast_path.all<dataplane::set_mappings>().back().table->lookup(0, eid.address) != nullptr);
+  CHECK(w.fast_path.all<dataplane::set_known_rlocs>().back().table->lookup(0, rloc) != nullptr);
+}
+
 TEST_CASE("more mappings than a batch holds are published again after their lease ran out") {
   world w;
   const auto eid = [](std::size_t number) {
@@ -34,9 +49,10 @@ TEST_CASE("more mappings than a batch holds are published again after their leas
     return found ? found->version : 0;
   };
   constexpr auto count = store::limits::batch_operations + 1;
+  model::lisp_registration registration;
+  registration.site = model::found_elsewhere;
   for (std::size_t i = 0; i < count; ++i) {
-    model::eid_mapping found{0, eid(i), "", rloc_of_dc};
-    found.registration.emplace().site = model::found_elsewhere;
+    const model::eid_mapping found{0, eid(i), "", rloc_of_dc, registration};
     caf::anon_send(w.e1.directory->find(edge_names::controller("e1")), mapping_news{found, true});
   }
   w.pass(1s);

@@ -74,7 +74,10 @@ caf::behavior switch_agent::make_behavior() {
   return caf::message_handler{
       [this](runtime::wake_atom) { drain(); },
       [this](runtime::tick_atom) { refresh(); },
-      [this](caf::timeout_atom) { submit_waiting(); },
+      [this](caf::timeout_atom) {
+        submit_waiting();
+        refresh_routes();
+      },
       [this](runtime::sweep_atom) { look_after_trace(); },
       [this](idle_paths_due) { forget_idle_paths(); },
       [this](const program_flows& answers) {

@@ -14,13 +14,15 @@ namespace glocal::actors {
 using namespace dataplane;
 
 void switch_agent::refresh_routes() {
+  if (waiting_.size() + 2 > max_waiting_commands) // they would be dropped; this is called again as room is made
+    return;
+  if (auto changed = eids_.changed_rlocs())
+    submit(set_known_rlocs{std::move(changed)});
   if (auto changed = eids_.changed_routes()) {
     routes_ = changed;
     submit(set_mappings{std::move(changed)});
     release_found();
   }
-  if (auto changed = eids_.changed_rlocs())
-    submit(set_known_rlocs{std::move(changed)});
 }
 
 void switch_agent::trust_edges() {
