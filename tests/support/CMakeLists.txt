@@ -11,3 +11,4 @@ add_library(glocal_fuzz_main STATIC fuzz_main.cpp)
 target_link_libraries(glocal_fuzz_main PRIVATE glocal_flags)
 
 glocal_test(held_port_test SOURCES held_port_test.cpp LINKS glocal_child_process)
+glocal_test(child_process_test SOURCES child_process_test.cpp LINKS glocal_child_process)

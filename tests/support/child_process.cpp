@@ -32,6 +32,15 @@ std::uint64_t status_kib(pid_t pid, const std::string& field) {
   return 0;
 }
 
+/// A signal is only queued when kill(2) returns: until the thread that is to take it gets a core, the others go on, and
+/// an etcd that was "stopped" once acknowledged a write. The child is left to be reaped by the destructor.
+void signal_and_wait(pid_t pid, int signal, int until) {
+  ::kill(pid, signal);
+  siginfo_t ignored{};
+  while (::waitid(P_PID, static_cast<id_t>(pid), &ignored, until | WNOWAIT) != 0 && errno == EINTR) {
+  }
+}
+
 } // namespace
 
 child_process::child_process(const std::string& program, const std::vector<std::string>& arguments) {
@@ -98,7 +107,7 @@ void child_process::write_line(const std::string& line) const {
 }
 
 void child_process::stop() const {
-  ::kill(pid_, SIGSTOP);
+  signal_and_wait(pid_, SIGSTOP, WSTOPPED | WEXITED);
 }
 
 void child_process::resume() const {
@@ -106,7 +115,7 @@ void child_process::resume() const {
 }
 
 void child_process::kill() const {
-  ::kill(pid_, SIGKILL);
+  signal_and_wait(pid_, SIGKILL, WEXITED);
 }
 
 void wait_for_parent() {

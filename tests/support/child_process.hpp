@@ -27,7 +27,7 @@ public:
   [[nodiscard]] std::string read_line();
   /// Throws std::system_error when it can't.
   void write_line(const std::string& line) const;
-  /// Lets it stand still, and go on; ends it without a word.
+  /// Lets it stand still, and go on; ends it without a word. None of its threads runs when `stop` or `kill` returns.
   void stop() const;
   void resume() const;
   void kill() const;
