@@ -25,6 +25,7 @@ glocal_library(glocal_edge_node
   SOURCES edge_actors.cpp edge_ports.cpp mano_node.cpp trace_json.cpp
   LINKS glocal_actors_edge glocal_actors_mano glocal_config nlohmann_json::nlohmann_json)
 target_precompile_headers(glocal_edge_node REUSE_FROM glocal_caf_pch)
+glocal_test(edge_ports_test SOURCES edge_ports_test.cpp LINKS glocal_edge_node)
 
 # Captures through an edge, offline.
 glocal_library(glocal_replay

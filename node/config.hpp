@@ -74,6 +74,8 @@ struct attachment_config {
   std::optional<host_config> host;
   /// Device of the real machine; empty when the launcher makes a veth.
   std::string interface;
+  /// On `interface`, which other ports may have in other VLANs; 0: frames have no tag.
+  std::uint16_t vlan = 0;
 };
 
 /// An edge's port into the underlay. No kernel owns `rloc`: the data plane does.
@@ -87,6 +89,8 @@ struct underlay_port {
   std::string interface;
   /// Of an edge's first port: its others, each with an RLOC of its own, in the order they are preferred.
   std::vector<underlay_port> also{};
+  /// As of an attachment.
+  std::uint16_t vlan = 0;
 };
 inline constexpr std::size_t max_underlay_ports = 4;
 

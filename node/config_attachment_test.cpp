@@ -28,4 +28,39 @@ nodes:
   CHECK_THAT(errors_of("[10.1.0.7, 10.1.0.8]"), Catch::StartsWith("lab.yaml:13:25: error: a second router"));
 }
 
+TEST_CASE("ports share a device when each has a VLAN of its own") {
+  const auto load = [](const std::string& first, const std::string& second) {
+    return load_cluster(R"(cluster: lab
+management: 10.255.0.0/24
+underlay: {}
+nodes:
+  - name: west
+    roles: [edge, store, mano]
+    control: 10.255.0.1:7400
+    underlay: {interface: eth0, vlan: 2, rloc: 172.16.1.2/30, gateway: 172.16.1.1}
+    attachments:
+      - {name: red, gateway: 10.1.0.1/24, )" +
+                            first + R"(}
+      - {name: blue, gateway: 10.2.0.1/24, )" +
+                            second + "}\n",
+                        "lab.yaml");
+  };
+  const auto errors_of = [&](const std::string& first, const std::string& second) {
+    const auto loaded = load(first, second);
+    return loaded ? "" : to_string(loaded.error().front());
+  };
+  CHECK(errors_of("interface: eth0, vlan: 7", "interface: eth0").empty());
+  CHECK(errors_of("interface: eth1, vlan: 2", "interface: eth2, vlan: 2").empty());
+  CHECK(errors_of("interface: eth1, vlan: 7", "interface: eth1, vlan: 7") ==
+        "lab.yaml:11:55: error: VLAN 7 of 'eth1' is already attachment 'red'\n"
+        "  help: ports that share a device need a 'vlan' each; one may have none");
+  CHECK_THAT(errors_of("interface: eth1", "interface: eth1"), Catch::Contains("error: 'eth1' is already attachment"));
+  CHECK_THAT(errors_of("interface: eth0, vlan: 2", "interface: eth1"), Catch::Contains("a way into the underlay"));
+  CHECK_THAT(errors_of("interface: eth1, vlan: 4095", "interface: eth2"), Catch::Contains("1 to 4094"));
+  CHECK_THAT(errors_of("host: {name: h, addresses: [10.1.0.7/24]}, vlan: 7", "interface: eth1"),
+             Catch::Contains("'vlan' needs an 'interface'"));
+  const std::string card = "interface: 'pci:0000:3b:00.0";
+  CHECK_THAT(errors_of(card + "', vlan: 7", card + ",a=1', vlan: 8"), Catch::Contains("another port has this card as"));
+}
+
 } // namespace glocal::node

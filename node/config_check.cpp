@@ -1,4 +1,5 @@
 // Second pass over a cluster file: what the values mean to each other.
+#include "dataplane/switch/port_config.hpp"
 #include "node/config_catalogue.hpp"
 #include "node/config_lisp.hpp"
 #include "node/config_names.hpp"
@@ -30,6 +31,8 @@ public:
     check_nodes();
     check_underlay();
     check_attachments();
+    for (std::size_t i = 0; i < config_.nodes.size(); ++i)
+      check_devices(i);
     check_instances();
     check_catalogue(config_, report_, config_.vnf_classes.size(), config_.services.size());
     check_store(config_, report_);
@@ -390,6 +393,36 @@ private:
       }
     if (attachment.host && attachment.host->addresses.empty())
       report_.error(at({"host"}), "a host needs an address", "write one of the gateway's subnet");
+  }
+
+  /// The ports of a node: not too many, and each in a VLAN of its own where they share a device.
+  void check_devices(std::size_t i) {
+    const auto& node = config_.nodes[i];
+    const auto underlays = node.underlay_ports();
+    if (const auto count = underlays.size() + node.attachments.size(); count > dataplane::max_ports)
+      report_.error({"nodes", i, "attachments"},
+                    std::to_string(count) + " ports, and an edge has at most " + std::to_string(dataplane::max_ports),
+                    "give some to another edge; each VNF instance here takes two more");
+    std::map<std::pair<std::string_view, std::uint16_t>, std::string> owners;
+    std::map<std::string_view, std::string_view> spellings;
+    const auto claim_link = [&](const auto& port, std::string owner, yaml_path at) {
+      const std::string_view written = port.interface;
+      if (written.empty() || written == "?") // none, or unreadable
+        return;
+      at.emplace_back("interface");
+      const auto device = written.starts_with("pci:") ? written.substr(0, written.find(',')) : written;
+      if (const auto first = spellings.emplace(device, written).first->second; first != written)
+        report_.error(at, "another port has this card as " + quoted(first), "write the same for all its ports");
+      if (const auto [other, fresh] = owners.emplace(std::pair{device, port.vlan}, std::move(owner)); !fresh)
+        report_.error(at,
+                      (port.vlan == 0 ? "" : "VLAN " + std::to_string(port.vlan) + " of ") + quoted(device) +
+                          " is already " + other->second,
+                      "ports that share a device need a 'vlan' each; one may have none");
+    };
+    for (std::size_t k = 0; k < underlays.size(); ++k)
+      claim_link(*underlays[k], "a way into the underlay", path_of_port(i, k));
+    for (std::size_t j = 0; j < node.attachments.size(); ++j)
+      claim_link(node.attachments[j], "attachment " + quoted(node.attachments[j].name), {"nodes", i, "attachments", j});
   }
 
   void check_instances() {

@@ -1,4 +1,5 @@
 // First pass over a cluster file: each value by itself, as the schema says (configs/cluster.schema.json).
+#include "dataplane/switch/port_config.hpp"
 #include "node/config_catalogue.hpp"
 #include "node/config_lisp.hpp"
 #include "node/config_report.hpp"
@@ -153,12 +154,13 @@ private:
     with(v, "failure_domain", [&](auto& e) { name(e, out.failure_domain); });
     with(v, "underlay", [&](auto& e) {
       auto& first = out.underlay.emplace();
-      if (!keys(e, "a node's underlay", {"router", "rloc", "gateway", "interface", "also"}, {"rloc", "gateway"}))
+      if (!keys(e, "a node's underlay", {"router", "rloc", "gateway", "interface", "vlan", "also"},
+                {"rloc", "gateway"}))
         return;
       underlay_port_of(e, first);
       with(e, "also", [&](auto& others) {
         list(others, "also", first.also, [&](auto& o, auto& to) {
-          if (keys(o, "an underlay port", {"router", "rloc", "gateway", "interface"}, {"rloc", "gateway"}))
+          if (keys(o, "an underlay port", {"router", "rloc", "gateway", "interface", "vlan"}, {"rloc", "gateway"}))
             underlay_port_of(o, to);
         });
         if (first.also.size() >= max_underlay_ports)
@@ -189,7 +191,19 @@ private:
     with(v, "router", [&](auto& s) { name(s, out.router); });
     with(v, "rloc", [&](auto& s) { sized_address(s, out.rloc); });
     with(v, "gateway", [&](auto& s) { address(s, out.gateway); });
-    with(v, "interface", [&](auto& s) { device_or_card(s, out.interface); });
+    link(v, out);
+  }
+
+  /// Of a port on a real machine.
+  template <class Port>
+  void link(const value& v, Port& out) {
+    with(v, "interface", [&](auto& e) { device_or_card(e, out.interface); });
+    with(v, "vlan", [&](auto& e) {
+      number(e, "a port's VLAN", 1, dataplane::max_vlan, out.vlan);
+      if (out.interface.empty())
+        report_.error(e, "'vlan' needs an 'interface' to be on",
+                      "remove it: the links that 'glocal up' makes have no tags");
+    });
   }
 
   /// Relative ones start at the cluster file.
@@ -203,7 +217,7 @@ private:
 
   void attachment(const value& v, attachment_config& out) {
     if (!keys(v, "an attachment",
-              {"name", "tenant", "gateway", "prefixes", "via", "roaming", "mtu", "host", "interface"},
+              {"name", "tenant", "gateway", "prefixes", "via", "roaming", "mtu", "host", "interface", "vlan"},
               {"name", "gateway"}))
       return;
     with(v, "name", [&](auto& e) { name(e, out.name); });
@@ -226,7 +240,7 @@ private:
       with(e, "addresses",
            [&](auto& s) { list(s, "addresses", host.addresses, [&](auto& a, auto& to) { sized_address(a, to); }); });
     });
-    with(v, "interface", [&](auto& e) { device_or_card(e, out.interface); });
+    link(v, out);
   }
 
   void instance(const value& v, model::vnf_instance& out) {

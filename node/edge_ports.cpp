@@ -2,6 +2,7 @@
 
 #include "base/hash.hpp"
 
+#include <algorithm>
 #include <string>
 
 namespace glocal::node {
@@ -41,6 +42,7 @@ edge_ports edge_ports_of(const cluster_config& config, const node_config& self) 
     underlay.name = count == 0 ? "underlay" : "underlay-" + std::to_string(count + 1);
     underlay.kind = port_kind::underlay;
     underlay.device = device_of(underlay_interface(config, self.name, count));
+    underlay.vlan = way->vlan;
     underlay.addresses = {way->rloc};
     (way->gateway.is_v4() ? underlay.via_v4 : underlay.via_v6) = way->gateway;
     underlay.mtu = config.underlay.mtu;
@@ -53,6 +55,7 @@ edge_ports edge_ports_of(const cluster_config& config, const node_config& self) 
     port.name = attachment.name;
     port.kind = port_kind::attachment;
     port.device = device_of(attachment_interface(config, self.name, attachment.name));
+    port.vlan = attachment.vlan;
     port.addresses = attachment.gateways;
     for (const auto& router : attachment.via)
       (router.is_v4() ? port.via_v4 : port.via_v6) = router;
@@ -62,13 +65,17 @@ edge_ports edge_ports_of(const cluster_config& config, const node_config& self) 
     out.attachments.push_back({port.id, attachment.tenant, attachment.prefixes});
     out.ports.push_back(std::move(port));
   }
+  for (auto& port : out.ports)
+    for (const auto& other : out.ports)
+      if (other.device == port.device)
+        port.device_mtu = std::max(port.device_mtu, other.mtu);
   return out;
 }
 
 std::vector<std::string> cards_of(const edge_ports& ports) {
   std::vector<std::string> out;
   for (const auto& port : ports.ports)
-    if (port.device.starts_with(pci))
+    if (port.device.starts_with(pci) && std::ranges::find(out, port.device.substr(pci.size())) == out.end())
       out.push_back(port.device.substr(pci.size()));
   return out;
 }
@@ -77,6 +84,8 @@ std::uint64_t fingerprint_of(const edge_ports& ports) {
   std::string text;
   for (const auto& port : ports.ports) {
     text += std::to_string(port.id) + ' ' + port.name + ' ' + port.device + ' ' + std::to_string(port.tenant);
+    if (port.vlan != 0)
+      text += " vlan " + std::to_string(port.vlan);
     for (const auto& address : port.addresses)
       text += ' ' + to_string(address);
     text += '\n';

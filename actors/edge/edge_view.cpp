@@ -7,13 +7,14 @@ namespace glocal::actors {
 
 using namespace dataplane;
 
-std::vector<rule> compile_rules(const std::vector<service_rules>& services) {
-  std::vector<rule> rules;
+std::map<model::tenant_id, std::vector<rule>> compile_rules(const std::vector<service_rules>& services) {
+  std::map<model::tenant_id, std::vector<rule>> rules;
   const auto add = [&](rule_action meaning) {
     for (const auto& [cookie, service] : services)
       for (const auto& match : service.matches)
-        rules.push_back({meaning == rule_action::decide ? match : match.mirrored(), service.priority, cookie,
-                         static_cast<std::uint32_t>(meaning)});
+        if (meaning == rule_action::decide || !match.vlan)
+          rules[service.tenant].push_back({meaning == rule_action::decide ? match : match.mirrored(), service.priority,
+                                           cookie, static_cast<std::uint32_t>(meaning)});
   };
   // Rules of equal priority are tried in list order (dataplane/classify/rule.hpp).
   add(rule_action::decide);

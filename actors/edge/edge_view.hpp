@@ -21,8 +21,11 @@ struct service_rules {
 };
 
 /// Every match of every service and, after all of them at equal priority, its mirror marked *reply*: a packet that
-/// begins a flow of one service may look like a reply of another, and then the beginning wins.
-[[nodiscard]] std::vector<dataplane::rule> compile_rules(const std::vector<service_rules>& services);
+/// begins a flow of one service may look like a reply of another, and then the beginning wins. A match of a VLAN has no
+/// mirror: replies come by another link, and nothing in them says in which VLAN their flow began.
+/// @return by tenant, of those that have a service.
+[[nodiscard]] std::map<model::tenant_id, std::vector<dataplane::rule>>
+compile_rules(const std::vector<service_rules>& services);
 
 /// An attachment as the compiler needs it.
 struct attachment_view {

@@ -23,7 +23,7 @@ TEST_CASE("each match becomes a rule and its mirror, and beginnings win over rep
   web.matches.back().destination_ports = {80, 80};
   model::service any{"any", 0, 100, {{}}, {"firewall"}, {}, {}};
 
-  const auto rules = compile_rules({{7, web}, {8, any}});
+  const auto rules = compile_rules({{7, web}, {8, any}}).at(0);
   REQUIRE(rules.size() == 4);
   CHECK(rules[0].cookie == 7);
   CHECK(rules[0].action == static_cast<std::uint32_t>(rule_action::decide));
@@ -33,6 +33,18 @@ TEST_CASE("each match becomes a rule and its mirror, and beginnings win over rep
   CHECK(rules[2].action == static_cast<std::uint32_t>(rule_action::reply));
   CHECK(rules[2].match.destination == parse_prefix("10.1.0.0/24").value());
   CHECK(rules[2].match.source_ports == dataplane::l4_port_range{80, 80});
+}
+
+TEST_CASE("a tenant has the rules of its own services, and a match of a VLAN has no mirror") {
+  const model::service ours{"ours", 0, 100, {{}}, {"firewall"}, {}, {}};
+  model::service theirs{"theirs", 7, 200, {{}}, {"firewall"}, {}, {}};
+  theirs.matches.back().vlan = 12;
+  const auto rules = compile_rules({{1, ours}, {2, theirs}});
+  REQUIRE(rules.size() == 2);
+  CHECK(rules.at(0).size() == 2);
+  REQUIRE(rules.at(7).size() == 1);
+  CHECK(rules.at(7)[0].cookie == 2);
+  CHECK(rules.at(7)[0].action == static_cast<std::uint32_t>(rule_action::decide));
 }
 
 TEST_CASE("a path's hops are arms where the instance runs here and RLOCs elsewhere") {

@@ -304,19 +304,22 @@ void switch_agent::bind(const bind_services& bindings) {
   services.reserve(bindings_.size());
   for (const auto& binding : bindings_)
     services.push_back({binding.cookie, binding.service});
-  auto compiled = compile_rules(services);
-  // No such service is accepted, but the catalogue may be older than the key.
-  if (settings_.projection == flow_projection::three_tuple &&
-      std::ranges::any_of(compiled, &rule_match::is_finer_than_three_tuple, &rule::match)) {
-    const std::string why =
-        "a service of the catalogue matches ports or ICMP types, and flows are 3-tuples; change it or delete it";
-    spdlog::error("the services' rules were refused: {}", why);
-    return note_error(why);
+  set_classifier order{build_switch_rules({}).value()};
+  for (const auto& [tenant, compiled] : compile_rules(services)) {
+    // No such service is accepted, but the catalogue may be older than the key.
+    if (settings_.projection == flow_projection::three_tuple &&
+        std::ranges::any_of(compiled, &rule_match::is_finer_than_three_tuple, &rule::match)) {
+      const std::string why =
+          "a service of the catalogue matches ports or ICMP types, and flows are 3-tuples; change it or delete it";
+      spdlog::error("the services' rules were refused: {}", why);
+      return note_error(why);
+    }
+    auto rules = build_switch_rules(compiled);
+    if (!rules)
+      return note_error("the services' rules were refused: " + std::string{to_string(rules.error().what)});
+    order.by_tenant.push_back({tenant, std::move(*rules)});
   }
-  auto rules = build_switch_rules(std::move(compiled));
-  if (!rules)
-    return note_error("the services' rules were refused: " + std::string{to_string(rules.error().what)});
-  submit(set_classifier{std::move(*rules)});
+  submit(std::move(order));
 }
 
 void switch_agent::mark_stale() {

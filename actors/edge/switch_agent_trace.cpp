@@ -218,17 +218,22 @@ caf::result<foretold_walk> switch_agent::foretell(const foretell_packet& questio
   about->asked = now;
   auto& packet = about->packet;
   packet.tuple = project(settings_.projection, question.fields.tuple);
+  const auto is_its_vlan = [&](port_id id) {
+    const auto port = std::ranges::find(settings_.ports, id, &port_config::id);
+    return question.fields.vlan != 0 && port != settings_.ports.end() && port->vlan == question.fields.vlan;
+  };
   if (!question.port.empty()) {
     packet.in_port = port_named(question.port);
     if (packet.in_port == no_port)
       return refusal("node " + settings_.node + " has no port '" + question.port + "'");
   } else {
-    std::uint8_t longest = 0;
+    std::pair<bool, std::uint8_t> best; // tenants may have the same addresses: the VLAN says whose it is
     for (const auto& attachment : settings_.attachments)
       for (const auto& prefix : attachment.prefixes)
-        if (prefix.contains(packet.tuple.source) && (packet.in_port == no_port || prefix.length > longest)) {
+        if (const std::pair fit{is_its_vlan(attachment.port), prefix.length};
+            prefix.contains(packet.tuple.source) && (packet.in_port == no_port || fit > best)) {
           packet.in_port = attachment.port;
-          longest = prefix.length;
+          best = fit;
         }
     if (packet.in_port == no_port)
       return refusal("no attachment of node " + settings_.node + " has the source " +
@@ -242,7 +247,10 @@ caf::result<foretold_walk> switch_agent::foretell(const foretell_packet& questio
   packet.trace = (trace_id{entropy() & 0xffff} << 32 | entropy()) | 1;
   about->promise = make_response_promise<walk_promise>();
   foretold_[packet.trace] = about;
-  submit(probe{packet.trace, packet.in_port, make_probe_frame(question.fields)});
+  auto fields = question.fields;
+  if (is_its_vlan(packet.in_port)) // as the switch gets it
+    fields.vlan = 0;
+  submit(probe{packet.trace, packet.in_port, make_probe_frame(fields)});
   return about->promise;
 }
 

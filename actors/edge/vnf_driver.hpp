@@ -24,6 +24,13 @@ struct started_vnf {
   std::optional<std::uint32_t> number{};
 };
 
+/// What comes out of a function of one tenant is that tenant's.
+[[nodiscard]] inline started_vnf with_tenant_of(const model::vnf_class& vnf_class, started_vnf arms) {
+  if (vnf_class.tenants.size() == 1)
+    arms.in.tenant = arms.out.tenant = vnf_class.tenants.front();
+  return arms;
+}
+
 /// An instance that has outlived the edge's former process.
 struct surviving_vnf {
   model::vnf_instance instance;

@@ -43,7 +43,7 @@ namespace {
 using clock_type = std::chrono::steady_clock;
 
 struct options {
-  std::size_t rules = 0, flows = 0;
+  std::size_t rules = 0, flows = 0, vlans = 0;
   std::vector<std::size_t> frames{64};
   double seconds = 2;
   bool as_json = false, with_testpmd = true, with_openvswitch = false;
@@ -170,6 +170,7 @@ nlohmann::json to_json(const row& of) {
   return {{"rules", of.what.rules},
           {"flows", of.what.flows},
           {"mixed_masks", of.what.mixed},
+          {"vlans", of.what.vlans},
           {"frame_bytes", of.frame_bytes},
           {"exact_match", of.exact_match},
           {"encapsulates", of.encapsulates},
@@ -290,6 +291,9 @@ int main(int argc, char** argv) {
                "beside Open vSwitch with DPDK, on the same rules and packets");
   app.add_flag("--latency", wanted.latency, "how long packets take at 80 % of the switch's peak, beside testpmd");
   app.add_flag("--hosts-move", wanted.hosts_move, "the switch gets a new table of EIDs every 64,000 packets");
+  app.add_option("--vlans", wanted.vlans, "packets come by a trunk, from so many attachments, and leave with a tag")
+      ->check(CLI::IsMember({1, 2, 4, 8, 16, 32, 64, 128}))
+      ->excludes("--latency", "--openvswitch");
   app.add_flag("--json", wanted.as_json, "print JSON");
   app.add_option("--svg", wanted.svg, "draw packets/s over rules, and bits/s over sizes of packets, into this file");
   app.add_option("--forward-between", wanted.forward_between)->group("");
@@ -300,6 +304,8 @@ int main(int argc, char** argv) {
                              {10'000, 200'000}, {100'000, 200'000},    {1'000'000, 1'000'000}};
   if (wanted.rules != 0 || wanted.flows != 0)
     cases = {{wanted.rules == 0 ? 100 : wanted.rules, wanted.flows == 0 ? 64 : wanted.flows, wanted.rules > 100}};
+  for (auto& each : cases)
+    each.vlans = wanted.vlans;
 
   if (!wanted.forward_between.empty())
     return bench::forward_between(wanted.forward_between, cases.front(), wanted.exact != "off");
@@ -338,7 +344,7 @@ int main(int argc, char** argv) {
     const classifier_ptr rules = std::move(*built);
     const bool is_by_size = !wanted.svg.empty() && each.rules == rules_by_size;
     for (const auto frame_bytes : is_by_size ? frame_sizes : wanted.frames) {
-      if (!bench::write_pcap(pcap, bench::frames_of(load.flows, frame_bytes))) {
+      if (!bench::write_pcap(pcap, bench::frames_of(load.flows, frame_bytes, each.vlans))) {
         std::fprintf(stderr, "bench_switch: %s can't be written\n", pcap.c_str());
         return 1;
       }

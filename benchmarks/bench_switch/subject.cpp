@@ -1,5 +1,6 @@
 #include "benchmarks/bench_switch/subject.hpp"
 
+#include "benchmarks/bench_switch/workload.hpp"
 #include "dataplane/wire/testing/packet_builder.hpp"
 
 #include <algorithm>
@@ -25,7 +26,7 @@ switch_config config_of(const case_of& what, bool exact_match) {
 subject::subject(const case_of& what, const classifier_ptr& rules, bool exact_match, bool encapsulates,
                  rte_mempool& buffers, std::uint16_t out)
     : sink_{buffers}, channel_{{}, [] {}, [] {}}, edge_{config_of(what, exact_match), channel_, now_ns()} {
-  sink_.attach(out_port, {.ethdev = out});
+  sink_.attach(out_port, {.ethdev = out, .vlan = what.vlans == 0 ? std::uint16_t{0} : max_vlan});
   port_config host;
   host.id = in_port;
   host.mac = dataplane::testing::edge_mac;
@@ -41,7 +42,18 @@ subject::subject(const case_of& what, const classifier_ptr& rules, bool exact_ma
   eid_route to{0, parse_prefix("10.128.0.0/9").value(), out_port, {}};
   if (encapsulates)
     to = {0, to.prefix, no_port, parse_ip("198.51.100.1").value()};
-  eids_ = eid_table::make({{0, parse_prefix("10.0.0.0/9").value(), in_port, {}}, to}).value();
+  std::vector routes{to};
+  if (what.vlans == 0)
+    routes.push_back({0, parse_prefix("10.0.0.0/9").value(), in_port, {}});
+  for (host.vlan = 1; host.vlan <= what.vlans; ++host.vlan) {
+    const auto sources = sources_of(host.vlan, what.vlans);
+    host.id = static_cast<port_id>(out_port + host.vlan);
+    host.addresses = {{ip_address::v4(sources.address.v4_value() + 1), sources.length}};
+    order(add_port{host});
+    trunk_.add(host.id, 0, host.vlan);
+    routes.push_back({0, sources, host.id, {}});
+  }
+  eids_ = eid_table::make(routes).value();
   renew_eids();
   // The router behind the way out makes itself known.
   receive_bytes(out_port, dataplane::testing::arp_request(dataplane::testing::host_mac, "192.0.2.254", "192.0.2.1"));
@@ -58,7 +70,10 @@ std::size_t subject::round(std::uint16_t in) {
   for (std::uint16_t i = 0; i < count; ++i)
     packets.add(to_packet(buffers[i], in_port));
   const auto now = now_ns();
-  edge_.process_burst(packets.view(), now, sink_);
+  auto frames = packets.view();
+  if (trunk_.is_trunk(0))
+    frames = frames.first(trunk_.sort(0, frames, sink_, channel_.mutable_counters()));
+  edge_.process_burst(frames, now, sink_);
   if (now >= edge_.deadline())
     edge_.expire(now, sink_);
   return count;

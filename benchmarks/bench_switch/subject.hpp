@@ -3,6 +3,7 @@
 
 #include "dataplane/dpdk/mbuf_sink.hpp"
 #include "dataplane/switch/edge_switch.hpp"
+#include "dataplane/switch/vlan_ports.hpp"
 
 #include <chrono>
 
@@ -12,6 +13,8 @@ namespace glocal::bench {
 struct case_of {
   std::size_t rules = 0, flows = 0;
   bool mixed = true;
+  /// Packets come by a trunk, from so many attachments, and leave with a tag. A power of two, or 0.
+  std::size_t vlans = 0;
 };
 
 /// CLOCK_MONOTONIC.
@@ -46,6 +49,7 @@ private:
   void receive_bytes(dataplane::port_id port, const bytes& frame);
 
   dataplane::mbuf_sink sink_;
+  dataplane::vlan_ports trunk_;
   dataplane::lcore_channel channel_;
   dataplane::edge_switch edge_;
   std::shared_ptr<const dataplane::eid_table> eids_;

@@ -4,6 +4,7 @@
 #include "dataplane/wire/testing/packet_builder.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <cstdio>
 #include <cstring>
 #include <memory>
@@ -61,13 +62,23 @@ workload make_workload(std::size_t rules, std::size_t flows, bool mixed, std::ui
   return out;
 }
 
-std::vector<bytes> frames_of(const std::vector<five_tuple>& flows, std::size_t frame_bytes) {
+ip_prefix sources_of(std::uint16_t vlan, std::size_t vlans) {
+  const auto size = static_cast<std::uint32_t>((host_bits + 1) / vlans);
+  return ip_prefix::make(ip_address::v4(sources + (vlan - 1u) * size),
+                         static_cast<std::uint8_t>(32 - std::countr_zero(size)));
+}
+
+std::vector<bytes> frames_of(const std::vector<five_tuple>& flows, std::size_t frame_bytes, std::size_t vlans) {
+  const auto vlan_of = [&](const ip_address& source) {
+    return static_cast<std::uint16_t>(vlans == 0 ? 0 : 1 + (source.v4_value() & host_bits) * vlans / (host_bits + 1));
+  };
   constexpr std::size_t headers = 14 + 20 + 8, checksum = 4;
   const std::string payload(frame_bytes > headers + checksum ? frame_bytes - headers - checksum : 0, 'x');
   std::vector<bytes> out;
   out.reserve(flows.size());
   for (const auto& flow : flows)
     out.push_back(dataplane::testing::packet_builder{}
+                      .vlan(vlan_of(flow.source))
                       .ip(to_string(flow.source), to_string(flow.destination))
                       .udp(flow.source_port, flow.destination_port)
                       .payload(payload)

@@ -256,13 +256,12 @@ TEST_CASE("packets that come packed get the answers of those that come as fields
       packets.push_back(packet);
       if (packet.protocol != ip_protocol::tcp && packet.protocol != ip_protocol::udp)
         continue;
-      packet.vlan = 0;
       auto made = packet_builder{}.ip(to_string(packet.source), to_string(packet.destination)).dscp(packet.dscp);
       const auto frame = packet.protocol == ip_protocol::tcp
                              ? made.tcp(packet.source_port, packet.destination_port, packet.tcp_flags).build()
                              : made.udp(packet.source_port, packet.destination_port).build();
       packed_v4 simple;
-      pack_simple_key(frame.data() + ethernet_header_bytes, packet.in_port, packet.tcp_flags, simple);
+      pack_simple_key(frame.data() + ethernet_header_bytes, packet.in_port, packet.vlan, packet.tcp_flags, simple);
       CHECK(simple == pack_key<4>(packet));
     }
   REQUIRE(keys.size() == max_classify_burst);

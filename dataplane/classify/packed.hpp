@@ -96,13 +96,14 @@ namespace l4_mark {
 inline constexpr std::uint64_t tcp = 1 << 8, icmp = 2 << 8;
 }
 
-/// As pack_key(), of an untagged packet with TCP or UDP. By two shuffles: field by field it took 3 ns.
+/// As pack_key(), of a packet with TCP or UDP. By two shuffles: field by field it took 3 ns.
 /// @param ip its IPv4 header, without options, and the ports behind it. @param tcp_flags 0 unless TCP.
-inline void pack_simple_key(const std::byte* ip, port_id in_port, std::uint8_t tcp_flags, packed_v4& out) noexcept {
+inline void pack_simple_key(const std::byte* ip, port_id in_port, std::uint16_t vlan, std::uint8_t tcp_flags,
+                            packed_v4& out) noexcept {
   // TTL 1 | protocol 1 | checksum 2 | source 4 | destination 4 | source port 2 | destination port 2
   const auto fields = _mm_loadu_si128(reinterpret_cast<const __m128i*>(ip + 8));
   const auto l4 = load_u8(ip + 9) == ip_protocol::tcp ? l4_mark::tcp | tcp_flags : 0;
-  const auto others = in_port | std::uint64_t{load_u8(ip + 1)} >> 2 << 32 | l4 << 48;
+  const auto others = in_port | std::uint64_t{vlan} << 16 | std::uint64_t{load_u8(ip + 1)} >> 2 << 32 | l4 << 48;
   const auto addresses =
       _mm_shuffle_epi8(fields, _mm_setr_epi8(11, 10, 9, 8, 7, 6, 5, 4, -1, -1, -1, -1, -1, 1, -1, -1));
   const auto ports =

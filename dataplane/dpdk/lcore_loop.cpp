@@ -84,8 +84,8 @@ bool lcore_loop::do_round() noexcept {
   auto due = worked ? channel_.waiting_commands() : 1;
   for (; due > 0 && switch_.execute_commands(monotonic_ns(), sink_); worked = true)
     due -= std::min(due, edge_switch::max_commands_at_once);
-  for (std::size_t i = 0; i < port_count_; ++i)
-    worked |= receive(ports_[i]);
+  for (std::size_t i = 0; i < queue_count_; ++i)
+    worked |= receive(queues_[i]);
   worked |= take_from_others();
   const auto now = monotonic_ns();
   if (now >= switch_.deadline()) {
@@ -100,7 +100,7 @@ void lcore_loop::count_drops(drop_reason reason, std::uint64_t frames) noexcept 
 }
 
 /// A ring that overflowed gives full bursts: the device is asked when these end, and now and then while they last.
-void lcore_loop::note_burst(rx_port& from, std::size_t frames) noexcept {
+void lcore_loop::note_burst(rx_queue& from, std::size_t frames) noexcept {
   const bool may_have_missed = frames == rx_burst_packets ? ++from.full_bursts % bursts_when_behind == 0
                                                           : std::exchange(from.full_bursts, 0) > 0;
   const auto missed = may_have_missed ? from.device->take_missed() : 0;
@@ -110,19 +110,23 @@ void lcore_loop::note_burst(rx_port& from, std::size_t frames) noexcept {
     from.dealt_with->add(frames + missed);
 }
 
-void lcore_loop::announce(rx_port& port) noexcept {
+void lcore_loop::announce(rx_queue& on) noexcept {
   constexpr std::uint64_t between_looks_ns = 100'000'000;
   const auto now = monotonic_ns();
-  if (now < port.link_due_ns)
+  if (now < on.link_due_ns)
     return;
-  port.link_due_ns = now + between_looks_ns;
-  port.is_new = !port.device->has_link();
-  if (!port.is_new)
-    switch_.link_up(port.id, now, sink_);
+  if (!on.device->has_link()) {
+    on.link_due_ns = now + between_looks_ns;
+    return;
+  }
+  for (port_id id = 0; id < max_ports; ++id)
+    if (on.unannounced[id])
+      switch_.link_up(id, now, sink_);
+  on.unannounced.reset();
 }
 
-bool lcore_loop::receive(rx_port& from) noexcept {
-  if (from.is_new && from.queue == 0)
+bool lcore_loop::receive(rx_queue& from) noexcept {
+  if (from.unannounced.any())
     announce(from);
   std::array<rte_mbuf*, rx_burst_packets> buffers;
   const auto count = rte_eth_rx_burst(from.ethdev, from.queue, buffers.data(), rx_burst_packets);
@@ -130,15 +134,19 @@ bool lcore_loop::receive(rx_port& from) noexcept {
   if (count == 0)
     return false;
   received_packets<rx_burst_packets> burst;
+  const auto native = ports_.native_of(from.id);
   for (std::uint16_t i = 0; i < count; ++i)
     if (rte_pktmbuf_linearize(buffers[i]) == 0)
-      burst.add(to_packet(buffers[i], from.id));
+      burst.add(to_packet(buffers[i], native));
     else { // longer than one buffer: no port of ours carries it on
       count_drops(drop_reason::mtu_exceeded, 1);
       rte_pktmbuf_free(buffers[i]);
     }
-  const auto own = stage_.sort(here_, burst.view(), sink_, channel_.mutable_counters());
-  switch_.process_burst(burst.view().first(own), monotonic_ns(), sink_, from.full_bursts > bursts_when_behind);
+  auto frames = burst.view();
+  if (ports_.is_trunk(from.id))
+    frames = frames.first(ports_.sort(from.id, frames, sink_, channel_.mutable_counters()));
+  const auto own = stage_.sort(here_, frames, sink_, channel_.mutable_counters());
+  switch_.process_burst(frames.first(own), monotonic_ns(), sink_, from.full_bursts > bursts_when_behind);
   return true;
 }
 
@@ -166,26 +174,34 @@ bool lcore_loop::change_ports() noexcept {
 }
 
 void lcore_loop::begin_to_receive(const port_change& change) noexcept {
-  const bool can_wake = change.wake_descriptor >= 0 && watch(change.wake_descriptor);
-  take_signals_of(change.wake_descriptor);
-  ports_[port_count_++] = {change.id,       change.ethdev,
-                           change.rx_queue, can_wake ? change.wake_descriptor : -1,
-                           change.device,   change.account.dealt_with};
+  const auto device = change.device->id();
+  if (!ports_.has_ports(device)) {
+    const bool can_wake = change.wake_descriptor >= 0 && watch(change.wake_descriptor);
+    take_signals_of(change.wake_descriptor);
+    queues_[queue_count_++] = {device,          change.ethdev,
+                               change.rx_queue, can_wake ? change.wake_descriptor : -1,
+                               change.device,   change.account.dealt_with};
+    blind_queues_ += can_wake ? 0 : 1;
+  }
   count_drops(drop_reason::edge_down, change.account.lost);
-  blind_ports_ += can_wake ? 0 : 1;
+  ports_.add(change.id, device, change.out.vlan);
+  std::ranges::find(queues_, device, &rx_queue::id)->unannounced[change.id] = change.rx_queue == 0;
 }
 
 void lcore_loop::end_to_receive(port_id id) noexcept {
-  const auto end = ports_.begin() + static_cast<std::ptrdiff_t>(port_count_);
-  const auto known = std::find_if(ports_.begin(), end, [&](const auto& each) { return each.id == id; });
-  if (known == end)
+  ports_.remove(id);
+  const auto queues = std::span{queues_}.first(queue_count_);
+  for (auto& each : queues)
+    each.unannounced[id] = false;
+  const auto unused = std::ranges::find_if(queues, [&](const auto& each) { return !ports_.has_ports(each.id); });
+  if (unused == queues.end())
     return;
-  if (known->wake_descriptor < 0)
-    --blind_ports_;
+  if (unused->wake_descriptor < 0)
+    --blind_queues_;
   else
-    epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, known->wake_descriptor, nullptr);
-  std::move(known + 1, end, known);
-  --port_count_;
+    epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, unused->wake_descriptor, nullptr);
+  std::move(unused + 1, queues.end(), unused);
+  --queue_count_;
 }
 
 /// net_tap has a real-time signal sent for every frame and does not look into its queue before the signal was
@@ -209,7 +225,7 @@ void lcore_loop::block() noexcept {
   int timeout_ms = -1;
   if (deadline != UINT64_MAX) // rounded up: too early would be a round for nothing
     timeout_ms = static_cast<int>(std::min<std::uint64_t>((deadline - now + 999'999) / 1'000'000, 60'000));
-  if (blind_ports_ > 0)
+  if (blind_queues_ > 0)
     timeout_ms = static_cast<int>(blind_poll_interval.count());
   activity.blocks.add();
   std::array<epoll_event, 16> ready;
@@ -232,10 +248,10 @@ void lcore_loop::calm(int number) noexcept {
   if (getsockopt(number, SOL_SOCKET, SO_ERROR, &error, &length) == 0)
     return;
   epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, number, nullptr);
-  for (std::size_t i = 0; i < port_count_; ++i)
-    if (ports_[i].wake_descriptor == number) {
-      ports_[i].wake_descriptor = -1;
-      ++blind_ports_;
+  for (std::size_t i = 0; i < queue_count_; ++i)
+    if (queues_[i].wake_descriptor == number) {
+      queues_[i].wake_descriptor = -1;
+      ++blind_queues_;
     }
 }
 

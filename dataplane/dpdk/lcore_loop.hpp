@@ -9,9 +9,11 @@
 #include "dataplane/dpdk/mbuf_sink.hpp"
 #include "dataplane/dpdk/rx_ledger.hpp"
 #include "dataplane/switch/edge_switch.hpp"
+#include "dataplane/switch/vlan_ports.hpp"
 
 #include <array>
 #include <atomic>
+#include <bitset>
 
 #include <unistd.h>
 
@@ -45,8 +47,9 @@ struct port_change {
   tx_way out{};
   /// Of rx_queue, see port.hpp.
   int wake_descriptor = -1;
-  /// For who receives; it lasts until all have let go.
+  /// For who receives; it lasts until all have let go of all its ports.
   port* device = nullptr;
+  /// Of the device.
   rx_ledger::account account{};
 };
 
@@ -77,24 +80,25 @@ private:
   /// A queue that gave so many full bursts in a row, as many frames as it holds, does not get empty by itself.
   static constexpr std::uint64_t bursts_when_behind = 32;
 
-  struct rx_port {
-    port_id id;
+  /// A device's queue, for all ports on it.
+  struct rx_queue {
+    vlan_ports::device_id id;
     std::uint16_t ethdev, queue;
     int wake_descriptor;
     port* device;
     counter* dealt_with;
     /// In a row.
     std::uint64_t full_bursts = 0;
-    /// Until it has a link and has said who it is; and when that is looked after next.
-    bool is_new = true;
+    /// Ports that have yet to say who they are, for want of a link; and when that is looked after next.
+    std::bitset<max_ports> unannounced{};
     std::uint64_t link_due_ns = 0;
   };
 
   [[nodiscard]] bool watch(int number) const noexcept;
   [[nodiscard]] bool do_round() noexcept;
-  [[nodiscard]] bool receive(rx_port& from) noexcept;
-  void announce(rx_port& port) noexcept;
-  void note_burst(rx_port& from, std::size_t frames) noexcept;
+  [[nodiscard]] bool receive(rx_queue& from) noexcept;
+  void announce(rx_queue& on) noexcept;
+  void note_burst(rx_queue& from, std::size_t frames) noexcept;
   void count_drops(drop_reason reason, std::uint64_t frames) noexcept;
   [[nodiscard]] bool take_from_others() noexcept;
   [[nodiscard]] bool change_ports() noexcept;
@@ -111,8 +115,10 @@ private:
   mbuf_sink sink_;
   edge_switch switch_;
   const descriptor epoll_, wake_;
-  std::array<rx_port, max_ports> ports_{};
-  std::size_t port_count_ = 0, blind_ports_ = 0;
+  std::array<rx_queue, max_ports> queues_{};
+  std::size_t queue_count_ = 0, blind_queues_ = 0;
+  /// Those that this lcore receives for.
+  vlan_ports ports_;
   /// In a row, from other lcores.
   std::uint64_t full_handovers_ = 0;
   std::atomic<bool> stopping_{false};

@@ -2,12 +2,14 @@
 
 #include "dataplane/dpdk/lcores.hpp"
 #include "dataplane/wire/testing/packet_builder.hpp"
+#include "dataplane/wire/vlan_tag.hpp"
 
 #include <catch2/catch.hpp>
 
 #include <chrono>
 #include <cstdio>
 #include <cstdlib>
+#include <cstring>
 #include <fstream>
 #include <iostream>
 #include <thread>
@@ -77,6 +79,8 @@ public:
     address.sll_protocol = htons(ETH_P_ALL);
     address.sll_ifindex = static_cast<int>(if_nametoindex(interface));
     REQUIRE(bind(socket_, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0);
+    const int on = 1;
+    REQUIRE(setsockopt(socket_, SOL_PACKET, PACKET_AUXDATA, &on, sizeof on) == 0);
   }
   ~wire_end() { close(socket_); }
   wire_end(const wire_end&) = delete;
@@ -96,7 +100,7 @@ public:
       if (::poll(&waiting, 1, static_cast<int>(std::chrono::ceil<std::chrono::milliseconds>(left).count())) <= 0)
         continue;
       frame.resize(4096);
-      const auto size = recv(socket_, frame.data(), frame.size(), 0);
+      const auto size = read_into(frame);
       frame.resize(static_cast<std::size_t>(std::max<ssize_t>(size, 0)));
       parsed_packet parsed;
       if (!parse(frame, parsed) && is_wanted(parsed))
@@ -105,8 +109,23 @@ public:
     return {};
   }
 
+  /// Of the frame that came last: the kernel takes the tag off, and tells it apart.
+  [[nodiscard]] std::uint16_t last_vlan() const { return last_vlan_; }
+
 private:
+  ssize_t read_into(bytes& frame) {
+    iovec room{frame.data(), frame.size()};
+    alignas(cmsghdr) std::array<char, CMSG_SPACE(sizeof(tpacket_auxdata))> beside{};
+    msghdr message{nullptr, 0, &room, 1, beside.data(), beside.size(), 0};
+    const auto size = recvmsg(socket_, &message, 0);
+    tpacket_auxdata about{};
+    std::memcpy(&about, beside.data() + CMSG_LEN(0), sizeof about);
+    last_vlan_ = about.tp_vlan_tci;
+    return size;
+  }
+
   int socket_;
+  std::uint16_t last_vlan_ = 0;
 };
 
 bool is_echo_reply(const parsed_packet& parsed) {
@@ -250,6 +269,56 @@ TEST_CASE("two lcores share a port with one queue: each has its flows, and both 
   shell("ip link del edge4");
 }
 
+TEST_CASE("ports in different VLANs share a device, which stays open as long as one of them") {
+  make_veth("edge9", "host9");
+  const auto edge = start_lcore(GENERATE(1u, 2u));
+  const auto in_vlan = [](port_id id, std::uint16_t vlan) {
+    auto config = gateway(id, "af_packet:edge9");
+    config.mac = edge_mac;
+    config.vlan = vlan;
+    return add_port{config};
+  };
+  wire_end host{"host9"};
+  const auto ping = [&](std::uint16_t vlan) {
+    host.send(packet_builder{}.macs(host_mac, edge_mac).vlan(vlan).ip("10.1.0.9", "10.1.0.1").echo_request(7).build());
+  };
+  const auto is_answered = [&](std::uint16_t vlan) {
+    ping(vlan);
+    return !host.receive(is_echo_reply).empty() && host.last_vlan() == vlan;
+  };
+  const auto strays = [](const counters& all) -> auto& {
+    return all.drops[static_cast<std::size_t>(drop_reason::unknown_vlan)];
+  };
+  const auto open = [&](port_id id, std::uint16_t vlan) { // it is there when it says so
+    submit_eventually(*edge, in_vlan(id, vlan));
+    CHECK_FALSE(host.receive([&](const parsed_packet& parsed) {
+                      return parsed.kind == packet_kind::arp && host.last_vlan() == vlan;
+                    })
+                    .empty());
+  };
+  open(0, 10);
+  open(1, 4094);
+  CHECK(is_answered(10));
+  CHECK(is_answered(4094));
+  ping(0);
+  ping(11);
+  check_reaches(*edge, strays, 2);
+
+  open(2, 0);
+  CHECK(is_answered(0));
+  ping(11);
+  check_reaches(*edge, strays, 3);
+  CHECK(edge->submit(in_vlan(1, 11)).error() == submit_error::no_device);
+
+  REQUIRE(edge->submit(remove_port{0}).has_value()); // that it was opened for
+  open(0, 11);
+  CHECK(is_answered(11));
+  CHECK(is_answered(4094));
+  ping(10);
+  check_reaches(*edge, strays, 4);
+  shell("ip link del edge9");
+}
+
 TEST_CASE("an idle lcore blocks") {
   make_veth("edge2", "host2");
   const auto edge = start_lcore();
@@ -336,12 +405,14 @@ TEST_CASE("what came while the edge was down is counted when it is back, by whic
 TEST_CASE("overlay packets have their checksum, from the device or from the switch") {
   make_veth("edge7", "host7");
   const bool has_offload = GENERATE(true, false);
+  const auto vlan = GENERATE(as<std::uint16_t>{}, 0, 7);
   if (!has_offload)
     make_veth("edge8", "core");
   const auto edge = start_lcore();
   auto inner = gateway(0, "af_packet:edge7"), outer = gateway(1, has_offload ? "tap:core" : "af_packet:edge8");
   inner.mac = edge_mac;
   outer.kind = port_kind::underlay;
+  outer.vlan = vlan;
   outer.addresses = {parse_interface_address("192.0.2.1/24").value()};
   submit_eventually(
       *edge,
@@ -350,10 +421,17 @@ TEST_CASE("overlay packets have their checksum, from the device or from the swit
                        .value()});
   submit_eventually(*edge, add_port{outer});
   submit_eventually(*edge, add_port{inner});
-  shell("ip addr add 192.0.2.2/24 dev core && ip link set core up");
+  shell("ip link set core up");
   wire_end host{"host7"}, core{"core"};
+  auto question = arp_request(host_mac, "192.0.2.2", "192.0.2.1"); // so the edge knows who has the RLOC
+  if (packet_buffer tagged{question}; vlan != 0 && push_vlan(tagged.view, vlan))
+    question = tagged.frame();
+  core.send(question);
+  check_reaches(
+      *edge, [](const counters& all) -> auto& { return all.ports[1].rx_packets; }, 1);
   host.send(packet_builder{}.macs(host_mac, edge_mac).ip("10.1.0.9", "203.0.113.9").udp(1, 53).build());
   // With a wrong one it would not be parsed.
   CHECK_FALSE(core.receive([](const parsed_packet& parsed) { return parsed.tuple.destination_port == 4341; }).empty());
+  CHECK(core.last_vlan() == vlan);
   shell(has_offload ? "ip link del edge7" : "ip link del edge7 && ip link del edge8");
 }

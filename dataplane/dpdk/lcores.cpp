@@ -8,6 +8,8 @@
 
 #include <algorithm>
 #include <array>
+#include <bitset>
+#include <optional>
 #include <random>
 
 namespace glocal::dataplane {
@@ -36,38 +38,80 @@ switch_config share_of(const switch_config& whole, std::size_t lcore, std::size_
   return out;
 }
 
-/// The agent's half of port changes: the devices, by id, and those lcores have yet to let go of.
+/// The agent's half of port changes: the devices, by port, and the ports that lcores have yet to let go of.
 class lcores::ports {
 public:
+  /// Closed with the last of its ports.
+  struct device {
+    std::unique_ptr<port> opened;
+    /// That it was opened with.
+    std::string words;
+    std::optional<rx_ledger::account> account{};
+  };
+  struct row {
+    std::shared_ptr<device> on;
+    std::uint16_t vlan = 0;
+    /// Lcores that have not let go of it.
+    std::size_t users = 0;
+    bool is_closing = false;
+  };
+
   ports(const std::vector<std::unique_ptr<lcore_loop>>& loops, rx_ledger ledger)
       : loops_{loops}, ledger_{std::move(ledger)} {}
 
-  [[nodiscard]] bool is_closing(port_id id) const noexcept { return open_[id].is_closing; }
-  /// The words the open device of this id was opened with; empty if there is none.
-  [[nodiscard]] const std::string& device(port_id id) const noexcept { return open_[id].device; }
-  [[nodiscard]] port* find(port_id id) const noexcept { return open_[id].opened.get(); }
+  [[nodiscard]] const row& operator[](port_id id) const noexcept { return open_[id]; }
 
-  void put(std::unique_ptr<port> opened, const std::string& device) {
-    const auto id = opened->id();
+  /// The device for a new port: one that other ports have in other VLANs, or else it is opened. One whose ports are all
+  /// closing is not taken again, since its name may be another interface's by now.
+  [[nodiscard]] expected<std::shared_ptr<device>, port_open_error> device_for(const port_config& config,
+                                                                              rte_mempool& buffers) const {
+    std::shared_ptr<device> shared;
+    std::bitset<max_ports> taken;
+    bool is_vlan_taken = false;
+    for (const auto& each : open_) {
+      if (each.on == nullptr)
+        continue;
+      taken[each.on->opened->id()] = true;
+      if (each.is_closing || each.on->words != config.device)
+        continue;
+      shared = each.on;
+      is_vlan_taken |= each.vlan == config.vlan;
+    }
+    if (shared != nullptr && !is_vlan_taken)
+      return shared;
+    port_id number = 0; // there are no more devices than ports
+    while (taken[number])
+      ++number;
+    auto opened = port::open(number, config.device, loops_.size(), buffers, std::max(config.mtu, config.device_mtu));
+    if (!opened)
+      return unexpected{std::move(opened.error())};
+    return std::make_shared<device>(device{std::move(*opened), config.device});
+  }
+
+  void put(port_id id, std::uint16_t vlan, const std::shared_ptr<device>& on) {
+    auto& opened = *on->opened;
+    if (const auto& count = opened.count_at_start(); count && !on->account) // of one queue
+      on->account = ledger_.open(opened.id(), count->interface, count->received);
+    if (on->account && on->account->lost > 0)
+      spdlog::warn("{} packets came by {} while the edge was down", on->account->lost, on->words);
     for (std::size_t i = 0; i < loops_.size(); ++i) {
-      port_change change{.id = id, .ethdev = opened->ethdev(), .out = opened->way_out(i)};
-      const bool receives = opened->queues() > 1 || i == id % loops_.size();
-      if (receives) {
-        change.rx_queue = static_cast<std::uint16_t>(opened->queues() > 1 ? i : 0);
-        change.wake_descriptor = opened->wake_descriptor();
-        change.device = opened.get();
-        if (const auto& count = opened->count_at_start()) // of one queue
-          change.account = ledger_.open(id, count->interface, count->received);
-        if (change.account.lost > 0)
-          spdlog::warn("{} packets came by {} while the edge was down", change.account.lost, device);
+      port_change change{.id = id, .ethdev = opened.ethdev(), .out = opened.way_out(i)};
+      change.out.vlan = vlan;
+      if (opened.queues() > 1 || i == opened.id() % loops_.size()) {
+        change.rx_queue = static_cast<std::uint16_t>(opened.queues() > 1 ? i : 0);
+        change.wake_descriptor = opened.wake_descriptor();
+        change.device = &opened;
+        change.account = on->account.value_or(rx_ledger::account{});
       }
       (void)loops_[i]->changes.push(port_change{change});
       loops_[i]->wake();
     }
-    open_[id] = {std::move(opened), device, loops_.size(), false};
+    if (on->account)
+      on->account->lost = 0; // told once
+    open_[id] = {on, vlan, loops_.size(), false};
   }
   void close(port_id id) {
-    if (open_[id].opened == nullptr || open_[id].is_closing)
+    if (open_[id].on == nullptr || open_[id].is_closing)
       return;
     open_[id].is_closing = true;
     for (const auto& each : loops_) {
@@ -84,14 +128,6 @@ public:
   }
 
 private:
-  struct row {
-    std::unique_ptr<port> opened;
-    std::string device;
-    /// Lcores that have not let go of it.
-    std::size_t users = 0;
-    bool is_closing = false;
-  };
-
   const std::vector<std::unique_ptr<lcore_loop>>& loops_;
   rx_ledger ledger_;
   std::array<row, max_ports> open_;
@@ -170,29 +206,28 @@ expected<void, submit_error> lcores::submit(command&& order) {
 
 expected<void, submit_error> lcores::submit_port(command&& order) {
   auto& config = *std::get<add_port>(order).port;
-  if (ports_->is_closing(config.id))
+  const auto& known = (*ports_)[config.id];
+  if (known.is_closing)
     return unexpected{submit_error::busy};
   if (config.mtu > max_port_mtu) {
     spdlog::error("port {}: an MTU of {} is above the {} bytes a packet buffer holds", config.name, config.mtu,
                   max_port_mtu);
     return unexpected{submit_error::invalid};
   }
-  auto* device = ports_->find(config.id);
-  std::unique_ptr<port> opened;
-  if (device != nullptr && ports_->device(config.id) != config.device) {
-    spdlog::error("port {}: has device \"{}\"; remove it before it gets \"{}\"", config.name, ports_->device(config.id),
-                  config.device);
+  const bool is_new = known.on == nullptr;
+  if (!is_new && (known.on->words != config.device || known.vlan != config.vlan)) {
+    spdlog::error("port {}: has device \"{}\", VLAN {}; remove it before it gets \"{}\", VLAN {}", config.name,
+                  known.on->words, known.vlan, config.device, config.vlan);
     return unexpected{submit_error::no_device};
   }
-  if (device == nullptr) {
-    auto result = port::open(config.id, config.device, size(), *buffers_, config.mtu);
-    if (!result) {
-      spdlog::error("port {}: {}", config.name, result.error().message);
-      return unexpected{submit_error::no_device};
-    }
-    opened = std::move(*result);
-    device = opened.get();
+  const auto on = is_new ? ports_->device_for(config, *buffers_) : known.on;
+  if (!on) {
+    spdlog::error("port {}: {}", config.name, on.error().message);
+    return unexpected{submit_error::no_device};
   }
+  auto* device = (*on)->opened.get();
+  if (is_new && config.vlan != 0)
+    device->take_all_vlans();
   if (config.mac == mac_address{})
     config.mac = device->mac();
   if (config.mac != device->mac() && !device->enable_promiscuous()) {
@@ -200,10 +235,11 @@ expected<void, submit_error> lcores::submit_port(command&& order) {
     return unexpected{submit_error::no_device};
   }
   config.offloads_checksum = device->offloads_checksum();
-  const auto words = config.device;
+  const auto id = config.id;
+  const auto vlan = config.vlan;
   auto submitted = border_->submit(std::move(order));
-  if (submitted && opened != nullptr)
-    ports_->put(std::move(opened), words);
+  if (submitted && is_new)
+    ports_->put(id, vlan, *on);
   return submitted;
 }
 

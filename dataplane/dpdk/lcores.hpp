@@ -75,8 +75,8 @@ public:
   ~lcores() override;
 
   /// As of southbound. add_port opens `device` (see port.hpp) before it returns; `busy` also while a port of this id is
-  /// still closing. For a port that is there it changes the description, but not the device. An all-zero MAC address
-  /// becomes the device's.
+  /// still closing. For a port that is there it changes the description, but not the device or VLAN. Ports of one
+  /// device in different VLANs share it. An all-zero MAC address becomes the device's.
   [[nodiscard]] expected<void, submit_error> submit(command&& order) override;
   [[nodiscard]] std::size_t poll(std::span<event> out) override;
   [[nodiscard]] std::size_t poll_traces(std::span<trace_record> out) override;

@@ -6,7 +6,7 @@
 #include "dataplane/dpdk/port.hpp"
 #include "dataplane/switch/port_config.hpp"
 #include "dataplane/switch/tx_sink.hpp"
-#include "dataplane/wire/headers.hpp"
+#include "dataplane/wire/vlan_tag.hpp"
 
 #include <rte_ethdev.h>
 #include <rte_mbuf.h>
@@ -54,13 +54,13 @@ private:
 }
 
 /// Has the device fill in the checksum of an IPv4 header where that is 0. One that is 0 by rights stays so.
-inline void offload_checksum(rte_mbuf& buffer) noexcept {
-  const auto* frame = rte_pktmbuf_mtod(&buffer, const std::byte*);
-  const auto* ip = frame + ethernet_header_bytes;
-  if (load_be16(frame + 12) != ethertype::ipv4 || load_be16(ip + 10) != 0)
+/// @param l2_bytes of its Ethernet header, with the tag.
+inline void offload_checksum(rte_mbuf& buffer, std::size_t l2_bytes) noexcept {
+  const auto* ip = rte_pktmbuf_mtod(&buffer, const std::byte*) + l2_bytes;
+  if (load_be16(ip - 2) != ethertype::ipv4 || load_be16(ip + 10) != 0)
     return;
   buffer.ol_flags = RTE_MBUF_F_TX_IPV4 | RTE_MBUF_F_TX_IP_CKSUM;
-  buffer.tx_offload = rte_mbuf_tx_offload(ethernet_header_bytes, std::uint64_t{load_u8(ip) & 0x0fu} * 4, 0, 0, 0, 0, 0);
+  buffer.tx_offload = rte_mbuf_tx_offload(l2_bytes, std::uint64_t{load_u8(ip) & 0x0fu} * 4, 0, 0, 0, 0, 0);
 }
 
 class mbuf_sink final : public tx_sink {
@@ -78,14 +78,14 @@ public:
     std::array<rte_mbuf*, 64> out;
     std::size_t sent = 0;
     while (sent < burst.size()) {
-      const auto count = std::min(burst.size() - sent, out.size());
-      _Pragma("GCC unroll 2") for (std::size_t i = 0; i < count; ++i) out[i] = to_mbuf(burst[sent + i]);
+      const auto next = burst.subspan(sent, std::min(burst.size() - sent, out.size()));
+      const auto count = way.vlan == 0 ? to_mbufs(next, out.data()) : to_tagged_mbufs(next, way.vlan, out.data());
       if (way.offloads_checksum)
         for (auto* each : std::span{out}.first(count))
-          offload_checksum(*each);
+          offload_checksum(*each, ethernet_header_bytes + (way.vlan == 0 ? 0 : vlan_tag_bytes));
       const auto taken = rte_eth_tx_burst(way.ethdev, way.queue, out.data(), static_cast<std::uint16_t>(count));
       sent += taken;
-      if (taken < count)
+      if (taken < next.size())
         break;
     }
     return sent;
@@ -102,6 +102,21 @@ public:
   }
 
 private:
+  static std::size_t to_mbufs(std::span<const packet> frames, rte_mbuf** out) noexcept {
+    _Pragma("GCC unroll 2") for (std::size_t i = 0; i < frames.size(); ++i) out[i] = to_mbuf(frames[i]);
+    return frames.size();
+  }
+  /// @return how many from the front had room for the tag.
+  static std::size_t to_tagged_mbufs(std::span<const packet> frames, std::uint16_t vlan, rte_mbuf** out) noexcept {
+    std::size_t count = 0;
+    for (auto frame : frames) {
+      if (!push_vlan(frame, vlan))
+        break;
+      out[count++] = to_mbuf(frame);
+    }
+    return count;
+  }
+
   /// Spins: nobody holds it longer than a burst takes.
   class lock {
   public:

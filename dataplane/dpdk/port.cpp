@@ -258,6 +258,15 @@ mac_address port::mac() const noexcept {
   return out;
 }
 
+void port::take_all_vlans() const noexcept {
+  sockaddr_ll bound{};
+  socklen_t length = sizeof bound;
+  if (is_tap_ || getsockname(wake_descriptor_, reinterpret_cast<sockaddr*>(&bound), &length) != 0)
+    return;                                                           // DPDK's own devices filter only when asked to
+  const packet_mreq all{bound.sll_ifindex, PACKET_MR_PROMISC, 0, {}}; // ends with the socket
+  (void)setsockopt(wake_descriptor_, SOL_PACKET, PACKET_ADD_MEMBERSHIP, &all, sizeof all);
+}
+
 bool port::enable_promiscuous() noexcept {
   return rte_eth_promiscuous_enable(ethdev_) == 0;
 }

@@ -38,6 +38,8 @@ struct tx_way {
   /// Held while sending where others use the queue too: devices with one way out take a system call a burst anyway.
   std::atomic_flag* shared = nullptr;
   bool offloads_checksum = false;
+  /// The tag that frames get; 0: none.
+  std::uint16_t vlan = 0;
 };
 
 struct port_open_error {
@@ -50,7 +52,8 @@ struct port_open_error {
 
 class port {
 public:
-  /// @param lcores that will use it. @param buffers where received frames go; outlives the port.
+  /// @param id tells it from the others that are open. @param lcores that will use it. @param buffers where received
+  /// frames go; outlives the port.
   [[nodiscard]] static expected<std::unique_ptr<port>, port_open_error> open(port_id id, const std::string& device,
                                                                              std::size_t lcores, rte_mempool& buffers,
                                                                              std::uint16_t mtu = max_port_mtu);
@@ -71,6 +74,8 @@ public:
   [[nodiscard]] mac_address mac() const noexcept;
   /// Frames to other MAC addresses than mac() too.
   [[nodiscard]] bool enable_promiscuous() noexcept;
+  /// Frames of all VLANs: a card of the kernel keeps back those that it has no device for.
+  void take_all_vlans() const noexcept;
   /// Of the only queue: readable while frames wait; -1 when the port has to be polled.
   [[nodiscard]] int wake_descriptor() const noexcept { return wake_descriptor_; }
   /// A card takes seconds for it after its start; others have it. Cost: a look at the device.

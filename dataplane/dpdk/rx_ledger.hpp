@@ -27,7 +27,8 @@ public:
     /// Since the former process last had the interface, by whichever port. Told once.
     std::uint64_t lost = 0;
   };
-  /// @param interface tells it from all others, not 0. @param received by it so far, as the kernel says.
+  /// @param port the device's number. @param interface tells it from all others, not 0. @param received by it so far,
+  /// as the kernel says.
   [[nodiscard]] account open(port_id port, std::uint64_t interface, std::uint64_t received);
 
 private:

@@ -85,7 +85,7 @@ void edge_switch::process_burst(std::span<const packet> burst, std::uint64_t now
 void edge_switch::link_up(port_id id, std::uint64_t now_ns, tx_sink& out) noexcept {
   const auto* port = ports_.find(id);
   // The link to a function is made for it, and was nobody else's.
-  if (port == nullptr || port->kind == port_kind::vnf_in || port->kind == port_kind::vnf_out)
+  if (port == nullptr || port->is_arm())
     return;
   begin(now_ns, out);
   announce(*port);
@@ -109,8 +109,13 @@ bool edge_switch::admit(const packet& frame, arrival& in) noexcept {
     drop(in.frame, *bad);
     return false;
   }
+  const auto stray = take_vlan_of(*port, in.parsed);
   if (is_watched) [[unlikely]]
     tracer_.examine(in.frame, in.parsed, *port);
+  if (stray) {
+    drop(in.frame, *stray);
+    return false;
+  }
   if (const auto bad = refused_station(*port, frame)) {
     greet_visitor(*port, in);
     drop(in.frame, *bad);
@@ -273,7 +278,7 @@ void edge_switch::answer_neighbour(const port_config& port, arrival& in) noexcep
     return drop(in.frame, drop_reason::not_for_us);
   if (!message->asker.is_unspecified() && is_on_link(port, message->asker))
     learn(port, message->asker, message->link_address, true);
-  if (const auto bad = write_advertisement(in.frame, *message, port.mac, in.parsed.vlan))
+  if (const auto bad = write_advertisement(in.frame, *message, port.mac, port.is_arm() ? in.parsed.vlan : 0))
     return drop(in.frame, *bad);
   if (in.frame.is_traced()) [[unlikely]]
     tracer_.answered(in.frame);
@@ -434,11 +439,17 @@ void edge_switch::tell_of_unknown_eid(const arrival& in) noexcept {
 }
 
 std::optional<rule_outcome> edge_switch::classify(const arrival& in, classifier_answer answer) const noexcept {
-  if (rules_ == nullptr)
+  const auto* rules = rules_of(in.where.tenant());
+  if (rules == nullptr)
     return std::nullopt;
   if (answer.matched == not_asked)
-    return rules_->find(make_packet_fields(in.parsed, in.where.port()));
-  return answer.matched != no_rule ? std::optional{rules_->outcome(answer.matched)} : std::nullopt;
+    return rules->find(make_packet_fields(in.parsed, in.where.port()));
+  return answer.matched != no_rule ? std::optional{rules->outcome(answer.matched)} : std::nullopt;
+}
+
+const classifier* edge_switch::rules_of(std::uint32_t tenant) const noexcept {
+  const auto own = std::ranges::lower_bound(tenant_rules_, tenant, {}, &set_classifier::tenant_rules::tenant);
+  return (own != tenant_rules_.end() && own->tenant == tenant ? own->rules : rules_).get();
 }
 
 void edge_switch::miss_on_attachment(arrival& in, classifier_answer answer) noexcept {

@@ -149,6 +149,10 @@ private:
     return project(config_.projection, in.parsed.tuple);
   }
   [[nodiscard]] flow_key key_of(const arrival& in) const noexcept { return {in.where, flow_of(in)}; }
+  /// Null before the first set_classifier. Cost: O(log tenants).
+  [[nodiscard]] const classifier* rules_of(std::uint32_t tenant) const noexcept;
+  void note_rules_of(port_id port) noexcept;
+  void classify_together(const classifier& rules, std::uint64_t packets) noexcept;
   [[nodiscard]] bool awaits_rules() const noexcept { return config_.awaits_rules && rules_ == nullptr; }
 
   // edge_switch_burst.cpp: all packets of a burst
@@ -371,6 +375,9 @@ private:
   tracer tracer_;
   tx_queues tx_;
   classifier_ptr rules_;
+  std::vector<set_classifier::tenant_rules> tenant_rules_;
+  /// rules_of() the tenant of each attachment; null for other ports.
+  std::array<const classifier*, max_ports> port_rules_{};
   std::shared_ptr<const eid_table> eids_, known_rlocs_;
   /// By port: what it may ask and be told. By the lowest port of a tenant: what that may ask.
   struct port_budget {

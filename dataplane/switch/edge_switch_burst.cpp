@@ -3,6 +3,7 @@
 #include "dataplane/wire/simple_burst.hpp"
 
 #include <algorithm>
+#include <bit>
 
 // A burst through the stages: what is asked of all its packets at once, and then who takes which way.
 
@@ -29,8 +30,9 @@ simple_wanted short_way_of(const v4_port& port) noexcept {
           .other_port = __builtin_bswap16(lisp_data_port)};
 }
 
-[[gnu::always_inline]] inline void put_question(const packet& simple, port_id in_port, packed_v4& out) noexcept {
-  pack_simple_key(simple.data + ethernet_header_bytes, in_port, simple_packet{simple.data}.tcp_flags(), out);
+[[gnu::always_inline]] inline void put_question(const packet& simple, port_id in_port, std::uint16_t vlan,
+                                                packed_v4& out) noexcept {
+  pack_simple_key(simple.data + ethernet_header_bytes, in_port, vlan, simple_packet{simple.data}.tcp_flags(), out);
 }
 
 } // namespace
@@ -121,41 +123,61 @@ void edge_switch::count_received(port_id port, std::size_t packets, std::uint64_
   counters_.ports[port].rx_bytes.add(bytes);
 }
 
-/// Asks the classifier for all packets of the burst that will ask it: once for those on the short way, which are packed
-/// as they stand, and once for the others.
+/// Asks the classifiers for all packets of the burst that will ask one.
 void edge_switch::classify_misses(std::size_t count) noexcept {
   static_assert(max_classify_burst >= burst_packets);
-  if (are_alike_ && !has_keys_ && rules_ != nullptr && ports_.v4(simple_[0]->in_port).kind == port_kind::attachment) {
+  if (const auto* rules = are_alike_ && !has_keys_ ? port_rules_[simple_[0]->in_port] : nullptr) {
     const std::span frames{simple_[0], count}; // they stand side by side
     const auto in_port = frames.front().in_port;
+    const auto vlan = ports_.v4(in_port).vlan;
     for (std::size_t i = 0; i < count; ++i)
-      put_question(frames[i], in_port, questions_[i]);
-    return rules_->lookup_v4({questions_.data(), count}, {matched_.data(), count}, {is_common_.data(), count});
+      put_question(frames[i], in_port, vlan, questions_[i]);
+    return rules->lookup_v4({questions_.data(), count}, {matched_.data(), count}, {is_common_.data(), count});
   }
   std::fill_n(matched_.begin(), count, rules_ == nullptr ? no_rule : not_asked);
   std::fill_n(is_common_.begin(), count, false);
-  if (rules_ == nullptr)
-    return;
-  std::array<std::uint8_t, burst_packets> simple, others;
-  std::size_t simple_count = 0, other_count = 0;
+  // A bit for each packet, by whose rules it asks.
+  std::array<const classifier*, burst_packets> asked;
+  std::array<std::uint64_t, burst_packets> askers;
+  std::size_t groups = 0;
   for (std::size_t i = 0; i < count; ++i) {
     if (entries_[i])
       continue;
-    if (const auto* frame = simple_[i]) {
-      put_question(*frame, frame->in_port, questions_[simple_count]);
-      simple[simple_count] = static_cast<std::uint8_t>(i);
-      simple_count += ports_.v4(frame->in_port).kind == port_kind::attachment ? 1 : 0;
-    } else if (const auto& in = arrivals_[i]; in.where.is_port()) {
-      const auto* port = ports_.find(in.where.port());
-      others[other_count] = static_cast<std::uint8_t>(i);
-      other_count += port != nullptr && port->kind == port_kind::attachment ? 1 : 0;
+    const auto port = simple_[i] != nullptr ? simple_[i]->in_port : arrivals_[i].where.port();
+    const auto* rules = port < max_ports ? port_rules_[port] : nullptr;
+    if (rules == nullptr)
+      continue;
+    std::size_t group = 0;
+    while (group < groups && asked[group] != rules)
+      ++group;
+    if (group == groups) {
+      asked[groups] = rules;
+      askers[groups++] = 0;
     }
+    askers[group] |= std::uint64_t{1} << i;
+  }
+  for (std::size_t group = 0; group < groups; ++group)
+    classify_together(*asked[group], askers[group]);
+}
+
+/// Once for those on the short way, which are packed as they stand, and once for the others.
+/// @param packets a bit for each, by its number in the burst.
+void edge_switch::classify_together(const classifier& rules, std::uint64_t packets) noexcept {
+  std::array<std::uint8_t, burst_packets> simple, others;
+  std::size_t simple_count = 0, other_count = 0;
+  for (; packets != 0; packets &= packets - 1) {
+    const auto i = static_cast<std::uint8_t>(std::countr_zero(packets));
+    if (const auto* frame = simple_[i]) {
+      put_question(*frame, frame->in_port, ports_.v4(frame->in_port).vlan, questions_[simple_count]);
+      simple[simple_count++] = i;
+    } else
+      others[other_count++] = i;
   }
   std::array<rule_id, burst_packets> matched;
   if (simple_count > 0) {
     std::array<bool, burst_packets> is_common;
-    rules_->lookup_v4({questions_.data(), simple_count}, {matched.data(), simple_count},
-                      {is_common.data(), simple_count});
+    rules.lookup_v4({questions_.data(), simple_count}, {matched.data(), simple_count},
+                    {is_common.data(), simple_count});
     for (std::size_t k = 0; k < simple_count; ++k) {
       matched_[simple[k]] = matched[k];
       is_common_[simple[k]] = is_common[k];
@@ -165,7 +187,7 @@ void edge_switch::classify_misses(std::size_t count) noexcept {
     std::array<packet_fields, burst_packets> fields;
     for (std::size_t k = 0; k < other_count; ++k)
       fields[k] = make_packet_fields(arrivals_[others[k]].parsed, arrivals_[others[k]].where.port());
-    rules_->lookup({fields.data(), other_count}, {matched.data(), other_count});
+    rules.lookup({fields.data(), other_count}, {matched.data(), other_count});
     for (std::size_t k = 0; k < other_count; ++k)
       matched_[others[k]] = matched[k];
   }

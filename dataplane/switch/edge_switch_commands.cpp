@@ -65,6 +65,7 @@ void edge_switch::look_ahead() noexcept {
 void edge_switch::execute(add_port& order) noexcept {
   const auto id = order.port->id;
   ports_.put(*order.port);
+  note_rules_of(id);
   gone_ports_[id] = false;
   tunnels_.clear();
   budgets_[id].tenant = id;
@@ -86,11 +87,23 @@ void edge_switch::execute(remove_port& order) noexcept {
   neighbours_.remove_port(id, [this](std::uint32_t gone) { drop_unresolved(gone); });
   tunnels_.clear();
   ports_.remove(id);
+  note_rules_of(id);
+}
+
+void edge_switch::note_rules_of(port_id id) noexcept {
+  const auto* port = ports_.find(id);
+  port_rules_[id] = port != nullptr && port->kind == port_kind::attachment ? rules_of(port->tenant) : nullptr;
 }
 
 void edge_switch::execute(set_classifier& order) noexcept {
   rules_.swap(order.rules);
-  common_passes_ = rules_ != nullptr && rules_->common_action() == static_cast<std::uint32_t>(rule_action::pass);
+  tenant_rules_.swap(order.by_tenant);
+  const auto passes = [](const classifier_ptr& rules) {
+    return rules->common_action() == static_cast<std::uint32_t>(rule_action::pass);
+  };
+  common_passes_ = passes(rules_) && std::ranges::all_of(tenant_rules_, passes, &set_classifier::tenant_rules::rules);
+  for (port_id port = 0; port < max_ports; ++port)
+    note_rules_of(port);
   ++rules_generation_;
 }
 

@@ -25,7 +25,10 @@ drop_verdict edge_switch::probe_packet(arrival& in) noexcept {
   set_ethernet_addresses(in.frame.data, port->mac, {});
   if (const auto bad = parse(in.frame.view(), in.parsed))
     return bad;
+  const auto stray = take_vlan_of(*port, in.parsed);
   tracer_.met_probe(in.frame, in.parsed, *port);
+  if (stray)
+    return stray;
   if (!in.parsed.is_ip() || port->kind == port_kind::underlay)
     return drop_reason::unexpected_on_underlay;
   if (is_our_echo(*port, in)) {

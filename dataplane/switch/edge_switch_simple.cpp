@@ -75,6 +75,7 @@ bool edge_switch::admit_simple(const packet& frame, arrival& in) noexcept {
   in.where = port.where;
   decrement_simple_ttl(frame.data);
   parse_simple(frame.data, in.parsed);
+  in.parsed.vlan = port.vlan;
   return true;
 }
 
@@ -155,7 +156,8 @@ bool edge_switch::forward_simple_miss(const simple_arrival& in, classifier_answe
   if (!passes_without_entry(in.port))
     return false;
   const auto pass = static_cast<std::uint32_t>(rule_action::pass);
-  if (!answer.passes && !(answer.matched != not_asked && rules_->outcome(answer.matched).action == pass))
+  if (!answer.passes &&
+      !(answer.matched != not_asked && port_rules_[in.frame.in_port]->outcome(answer.matched).action == pass))
     return false;
   const auto* routes = eids_->of_tenant(in.port.where.tenant());
   return routes != nullptr && pass_simple(in, *routes);

@@ -17,11 +17,15 @@ struct validity {
   bool operator()(const add_port& order) const noexcept {
     const auto& port = *order.port;
     return port.id < max_ports && port.addresses.size() <= max_port_addresses && port.tenant <= max_tenant &&
-           port.mtu >= min_mtu &&
+           port.mtu >= min_mtu && port.vlan <= (port.is_arm() ? 0 : max_vlan) &&
            std::ranges::all_of(port.addresses, [](const auto& own) { return own.length <= own.address.bits(); });
   }
   bool operator()(const remove_port& order) const noexcept { return order.id < max_ports; }
-  bool operator()(const set_classifier& order) const noexcept { return order.rules != nullptr; }
+  bool operator()(const set_classifier& order) const noexcept {
+    const auto& all = order.by_tenant;
+    return order.rules != nullptr && std::ranges::all_of(all, [](const auto& each) { return each.rules != nullptr; }) &&
+           std::ranges::adjacent_find(all, std::greater_equal{}, &set_classifier::tenant_rules::tenant) == all.end();
+  }
   bool operator()(const set_mappings& order) const noexcept { return order.table != nullptr; }
   bool operator()(const set_known_rlocs& order) const noexcept { return order.table != nullptr; }
   bool operator()(const set_detours& order) const noexcept {

@@ -21,6 +21,9 @@ inline constexpr port_id max_ports = 256;
 /// LISP instance ids, and so tenants, are 24 bits wide (RFC 9300 section 8).
 inline constexpr std::uint32_t max_tenant = 0xff'ffff;
 
+/// IEEE 802.1Q table 9-2: 0 and 4095 are reserved.
+inline constexpr std::uint16_t max_vlan = 4094;
+
 /// "No port": the input of an overlay arrival, the target of an unresolved route.
 inline constexpr port_id no_port = 0xffff;
 
@@ -35,6 +38,9 @@ struct port_config {
   /// What carries the frames, in the words of the port driver: `af_packet:veth-sub`, `tap:glocal0`
   /// (dataplane/dpdk/port.hpp). The switch itself does not read it.
   std::string device;
+  /// Its frames have this tag on the device, which others may share (vlan_ports.hpp), and none in the switch; rules see
+  /// it all the same. 0: they have none. At most `max_vlan`.
+  std::uint16_t vlan = 0;
 
   /// Source of what the edge sends here, and what it answers ARP and ND with. All zeros: the device's own address.
   mac_address mac;
@@ -54,9 +60,12 @@ struct port_config {
 
   /// Longest IP packet this port carries, in bytes, without the Ethernet header.
   std::uint16_t mtu = 1500;
+  /// The greatest `mtu` of the ports that share the device, where that is more: a card is set up once.
+  std::uint16_t device_mtu = 0;
   /// The device fills in an IPv4 header's checksum that is left 0. Set by whoever opens it.
   bool offloads_checksum = false;
 
+  [[nodiscard]] bool is_arm() const noexcept { return kind == port_kind::vnf_in || kind == port_kind::vnf_out; }
   bool operator==(const port_config&) const = default;
 };
 

@@ -25,6 +25,7 @@ v4_port v4_of(const port_config& config) noexcept {
   out.router = config.via_v4 ? config.via_v4->v4_value() : 0;
   out.peer = config.peer_v4 ? config.peer_v4->v4_value() : 0;
   out.mtu = config.mtu;
+  out.vlan = config.vlan;
   out.mac = config.mac;
   out.where = place::port(config.tenant, config.id);
   std::size_t owned = 0;

@@ -6,6 +6,7 @@
 #include "base/bytes.hpp"
 #include "dataplane/switch/place.hpp"
 #include "dataplane/switch/port_config.hpp"
+#include "dataplane/wire/parse.hpp"
 
 #include <array>
 #include <cstring>
@@ -35,7 +36,7 @@ struct v4_port {
   std::uint8_t least_ttl = 0;
   /// 0.0.0.0 where there is none: see port_config.
   std::uint32_t router = 0, peer = 0;
-  std::uint16_t mtu = 0;
+  std::uint16_t mtu = 0, vlan = 0;
   mac_address mac;
   /// Packets that come in here are at.
   place where;
@@ -105,6 +106,17 @@ private:
   std::vector<row> ports_;
   std::vector<v4_port> v4_;
 };
+
+/// Makes `parsed` say the VLAN of the port that it came in by. @return unknown_vlan when it still has a tag that names
+/// one: on an arm that is a path's, elsewhere no port has taken it off.
+[[nodiscard]] inline drop_verdict take_vlan_of(const port_config& port, parsed_packet& parsed) noexcept {
+  if (port.is_arm())
+    return {};
+  if (parsed.vlan != 0)
+    return drop_reason::unknown_vlan;
+  parsed.vlan = port.vlan;
+  return {};
+}
 
 /// True when the edge itself answers for `address` at this port.
 [[nodiscard]] bool owns(const port_config& port, const ip_address& address) noexcept;

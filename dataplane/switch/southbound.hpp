@@ -82,7 +82,14 @@ struct remove_port {
 
 /// The rules of all services of this edge, mirrored *reply* rules included. Flows in the table keep their treatment.
 struct set_classifier {
+  struct tenant_rules {
+    std::uint32_t tenant = 0;
+    classifier_ptr rules;
+  };
+  /// For the packets of all tenants but those of `by_tenant`.
   classifier_ptr rules;
+  /// Ascending. Tenants may have the same addresses, so one's rules say nothing about another's packets.
+  std::vector<tenant_rules> by_tenant{};
 };
 
 /// All EIDs this edge knows. Entries routed by EID follow at their next packet.

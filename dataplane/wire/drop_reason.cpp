@@ -9,6 +9,7 @@ std::string_view to_string(drop_reason reason) noexcept {
   case rx_ring_full: return "rx_ring_full";
   case truncated_ethernet: return "truncated_ethernet";
   case stacked_vlan: return "stacked_vlan";
+  case unknown_vlan: return "unknown_vlan";
   case unsupported_ethertype: return "unsupported_ethertype";
   case not_for_us: return "not_for_us";
   case bad_arp: return "bad_arp";

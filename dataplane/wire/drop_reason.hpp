@@ -18,6 +18,7 @@ enum class drop_reason : std::uint8_t {
   // Ethernet
   truncated_ethernet,    ///< shorter than its Ethernet header or VLAN tag
   stacked_vlan,          ///< more than one VLAN tag
+  unknown_vlan,          ///< its device has no port in that VLAN, or none for frames without a tag
   unsupported_ethertype, ///< neither ARP nor IPv4 nor IPv6
   not_for_us,            ///< unicast to another station's MAC address, or to an IP address on a port that only we own
   // Neighbour resolution

@@ -170,9 +170,7 @@ actors::started_vnf vnf_drivers::arms_of(const instance_spec& spec, const model:
   auto out = vnf_class.ports               ? ports_for(*vnf_class.ports)
              : vnf_class.driver == "memif" ? ports_for(memif_.arms_of(spec.name, spec.index))
                                            : ports_for(netns_driver::arms_of(spec));
-  if (vnf_class.tenants.size() == 1) // what comes out of it is that tenant's
-    out.in.tenant = out.out.tenant = vnf_class.tenants.front();
-  return out;
+  return actors::with_tenant_of(vnf_class, std::move(out));
 }
 
 expected<void, std::string> vnf_drivers::adopt(const std::string& instance, const model::static_ports& ports) {

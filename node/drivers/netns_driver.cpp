@@ -35,6 +35,8 @@ constexpr std::uint32_t arm_range = 0x64400000; // 100.64.0.0/10
 constexpr std::uint8_t mac_prefix[] = {0x02, 0x67, 0x6c};
 /// Tables of the VNF's own namespace.
 constexpr const char *table_from_in = "101", *table_from_out = "102";
+/// A unique local prefix (RFC 4193); the rest of a function's address is that of IPv4.
+constexpr const char* own_ipv6_prefix = "fd67:6c00::";
 /// Of the devices with a VLAN, plus its tag.
 constexpr std::uint32_t tables_from_in_vlans = 1000, tables_from_out_vlans = 6000;
 
@@ -273,6 +275,15 @@ void make_forwarding(steps& to, const std::string& network_namespace, const vnf_
         network_namespace);
 }
 
+/// What a function says itself has come in by no arm: a firewall's refusal, "time exceeded". It leaves by `in`, where
+/// connections begin; an ICMP error about what came by `out` has that arm's address, and leaves there.
+void make_own_routes(steps& to, const std::string& network_namespace, const vnf_arm& in, const vnf_arm& out) {
+  to.run({.argv = inside(network_namespace, {"sysctl", "-q", "-w", "net.ipv4.icmp_errors_use_inbound_ifaddr=1"})});
+  to.ip("route add default via " + to_string(in.edge_address) + " dev in\nrule add iif lo from " +
+            to_string(out.vnf_address) + " table " + table_from_in + "\n",
+        network_namespace);
+}
+
 /// Lines for `ip -batch`: what comes in by `from` leaves by `device`, to the edge at `via` and `mac`.
 void lead(std::ostream& batch, const std::string& from, const std::string& device, const std::string& via,
           const mac_address& mac, const std::string& table) {
@@ -303,7 +314,7 @@ void make_path_vlans(steps& to, const std::string& network_namespace, const vnf_
   to.explain("Unknown device type", "this kernel has no 802.1Q devices for paths; try: modprobe 8021q");
 }
 
-/// The same ways for IPv6. The function needs no address for them: the edge finds its arms by ARP.
+/// The same ways for IPv6. The arms need no address for them: the edge finds them by ARP.
 void make_ipv6_forwarding(steps& to, const started_instance& arms, std::uint16_t vlans) {
   to.run(
       {.argv = inside(arms.network_namespace, {"sysctl", "-q", "-w", "net.ipv6.conf.all.addr_gen_mode=1",
@@ -315,6 +326,9 @@ void make_ipv6_forwarding(steps& to, const started_instance& arms, std::uint16_t
     lead(batch, "out" + tag, "in" + tag, edge_link_local, arms.in.edge_mac, from_out);
   };
   both_ways("", table_from_in, table_from_out);
+  // For what it says itself, as make_own_routes().
+  batch << "address add " << own_ipv6_prefix << to_string(arms.in.vnf_address) << "/128 dev lo\n"
+        << "route add default via " << edge_link_local << " dev in\n";
   for (std::uint16_t vlan = 1; vlan <= vlans; ++vlan)
     both_ways("." + std::to_string(vlan), std::to_string(tables_from_in_vlans + vlan),
               std::to_string(tables_from_out_vlans + vlan));
@@ -431,6 +445,8 @@ expected<started_instance, driver_error> netns_driver::start(const instance_spec
   }
   make_links(host, spec, mine.network_namespace, out.in, out.out);
   make_forwarding(host, mine.network_namespace, out.in, out.out, spec.program.empty());
+  if (spec.program.empty())
+    make_own_routes(host, mine.network_namespace, out.in, out.out);
   make_path_vlans(host, mine.network_namespace, out.in, out.out, spec.program.empty() ? spec.path_vlans : 0);
   if (spec.forwards_ipv6 && spec.program.empty())
     make_ipv6_forwarding(host, out, spec.path_vlans);

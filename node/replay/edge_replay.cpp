@@ -8,6 +8,7 @@
 #include "actors/store/store_node.hpp"
 #include "dataplane/overlay/encapsulation.hpp"
 #include "dataplane/switch/edge_switch.hpp"
+#include "dataplane/wire/vlan_tag.hpp"
 #include "node/edge_actors.hpp"
 #include "node/mano_node.hpp"
 #include "node/replay/frame_pool.hpp"
@@ -229,15 +230,22 @@ void edge_replay::parts::handle_sent() {
     const auto* port = border.find(sent.port);
     if (port == nullptr || answer_solicitation(sent))
       continue;
-    if (port->kind == port_kind::vnf_in || port->kind == port_kind::vnf_out) {
+    if (port->is_arm()) {
       const auto* back = options.vnfs == imagined_vnf::wire ? other_arm(*port) : nullptr;
       if (back == nullptr)
         continue;
       const auto mac = back->mac.octets;
       std::memcpy(sent.frame.data(), mac.data(), mac.size());
       arrivals.emplace_back(back->id, std::move(sent.frame));
-    } else
-      on_frame({port->name, std::chrono::nanoseconds{now_ns - begin_ns}, std::move(sent.frame)});
+      continue;
+    }
+    if (port->vlan != 0) {
+      auto tagged = pool.make(sent.frame, sent.port);
+      if (dataplane::push_vlan(tagged, port->vlan))
+        sent.frame.assign(tagged.data, tagged.data + tagged.length);
+      pool.release(tagged);
+    }
+    on_frame({port->name, std::chrono::nanoseconds{now_ns - begin_ns}, std::move(sent.frame)});
   }
 }
 
@@ -279,16 +287,17 @@ const dataplane::port_config* edge_replay::parts::arrival_port(byte_view frame, 
     return border.named("underlay");
   const attachment_config* nearest = nullptr;
   const node_config* where = nullptr;
-  std::uint8_t length = 0;
+  std::tuple<bool, std::uint8_t, bool> best;
   for (const auto* edge : config.nodes_with(role::edge))
     for (const auto& attachment : edge->attachments)
       for (const auto& prefix : attachment.prefixes) {
-        const bool is_better = nearest == nullptr || prefix.length > length ||
-                               (prefix.length == length && edge->name == self.name && where->name != self.name);
-        if (prefix.contains(parsed.tuple.source) && is_better) {
+        // Tenants may have the same addresses: the VLAN says whose it is.
+        const std::tuple fit{parsed.vlan != 0 && attachment.vlan == parsed.vlan, prefix.length,
+                             edge->name == self.name};
+        if (prefix.contains(parsed.tuple.source) && (nearest == nullptr || fit > best)) {
           nearest = &attachment;
           where = edge;
-          length = prefix.length;
+          best = fit;
         }
       }
   if (bad && parsed.tuple == five_tuple{}) {
@@ -342,6 +351,10 @@ void edge_replay::parts::feed(const dataplane::captured_packet& packet) {
     auto frame = packet.frame;
     if (frame.size() >= port->mac.octets.size() && !dataplane::destination_mac(frame.data()).is_multicast())
       std::memcpy(frame.data(), port->mac.octets.data(), port->mac.octets.size());
+    if (!port->is_arm() && dataplane::vlan_of(frame) != 0) { // of the captured link, like its addresses
+      const auto tag = frame.begin() + dataplane::vlan_tag_offset;
+      frame.erase(tag, tag + dataplane::vlan_tag_bytes);
+    }
     arrive(port->id, frame);
     settle();
     collect();

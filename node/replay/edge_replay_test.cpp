@@ -2,6 +2,7 @@
 
 #include "dataplane/overlay/encapsulation.hpp"
 #include "dataplane/wire/testing/packet_builder.hpp"
+#include "dataplane/wire/vlan_tag.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -157,6 +158,42 @@ TEST_CASE("functions at the edge give back what they get, and the packet goes on
   const auto kept = replay(config, of("all", {}, imagined_vnf::sink), capture);
   CHECK_THAT(kept.walk(1), Catch::EndsWith("path_step waiting sent"));
   CHECK(kept.frames.empty());
+}
+
+TEST_CASE("tenants with the same addresses are told by their VLANs, and each has its own services") {
+  const auto config = load_cluster(R"(
+cluster: trunk
+management: 10.255.0.0/24
+underlay: {}
+nodes:
+  - name: all
+    roles: [edge, store, mano]
+    control: 10.255.0.11:7400
+    underlay: {interface: eth0, rloc: 172.16.1.2/30, gateway: 172.16.1.1}
+    attachments:
+      - {name: red, tenant: 1, gateway: 10.1.0.1/24, interface: eth1, vlan: 10}
+      - {name: blue, tenant: 2, gateway: 10.1.0.1/24, interface: eth1, vlan: 20}
+      - {name: red-web, tenant: 1, gateway: 203.0.113.1/24, interface: eth1, vlan: 11}
+      - {name: blue-web, tenant: 2, gateway: 203.0.113.1/24, interface: eth1}
+vnf_classes: [{name: firewall, tenants: [1]}]
+instances: [{name: fw-1, class: firewall, node: all}]
+services: [{name: web, tenant: 1, match: [{protocol: tcp, destination_ports: 80}], chain: [firewall]}]
+)",
+                                   "trunk.yaml");
+  REQUIRE(config);
+  const auto in_vlan = [](std::uint16_t vlan) {
+    return packet_builder{}.vlan(vlan).ip("10.1.0.7", "203.0.113.9").tcp(51514, 80, tcp_flag::syn).build();
+  };
+  const auto out = replay(*config, of("all"), {at(0s, in_vlan(20)), at(1ms, in_vlan(10))});
+  CHECK(out.packets[0].port == "blue");
+  CHECK_THAT(out.walk(1), Catch::StartsWith("received miss no_rule"));
+  CHECK(out.packets[1].port == "red");
+  CHECK_THAT(out.walk(2), Catch::Contains("decided") && Catch::Contains("returned"));
+  REQUIRE(out.frames.size() == 2);
+  CHECK(out.frames[0].port == "blue-web");
+  CHECK(dataplane::vlan_of(out.frames[0].frame) == 0);
+  CHECK(out.frames[1].port == "red-web");
+  CHECK(dataplane::vlan_of(out.frames[1].frame) == 11);
 }
 
 TEST_CASE("time passes between packets as in the capture") {

@@ -26,10 +26,10 @@ public:
   explicit imagined_driver(std::uint16_t mtu) : mtu_{mtu} {}
 
   [[nodiscard]] expected<actors::started_vnf, std::string> start(const model::vnf_instance& instance,
-                                                                 const model::vnf_class&) override {
+                                                                 const model::vnf_class& vnf_class) override {
     running_.insert(instance.name);
     const auto number = static_cast<std::uint32_t>(running_.size());
-    return actors::started_vnf{arm(instance.name, false, number), arm(instance.name, true, number)};
+    return actors::with_tenant_of(vnf_class, {arm(instance.name, false, number), arm(instance.name, true, number)});
   }
   [[nodiscard]] expected<void, std::string> stop(const std::string& instance) override {
     running_.erase(instance);

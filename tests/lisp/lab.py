@@ -34,11 +34,11 @@ def eventually(holds, patience=PATIENCE_S):
     return True
 
 
-def enter(file):
+def enter(file, needs="oor"):
     """Goes on in namespaces of its own: as root of a user namespace where it is not root."""
     if INSIDE not in sys.argv:
-        if shutil.which("oor") is None:
-            print("skipped: Open Overlay Router is not installed; scripts/setup installs Debian's openoverlayrouter")
+        if shutil.which(needs) is None:
+            print(f"skipped: {needs} is not installed; scripts/setup installs it")
             sys.exit(SKIPPED)
         user = [] if os.geteuid() == 0 else ["-Ur"]
         os.execvp("unshare", ["unshare", *user, "-nmpf", "--kill-child", "--mount-proc", sys.executable, file, INSIDE, *sys.argv[1:]])
