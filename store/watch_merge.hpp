@@ -2,8 +2,8 @@
 // A client's side of one watch: merges several streams, each of some slots, into watch_events, and knows from where to
 // resume. A slot may go from one stream to another at any time.
 //
-// Pure value. Keeps the watched keys (not their values) to turn a snapshot into the erasures it implies; watches are
-// for small prefixes (digests, paths, catalogue), never for `flows`.
+// Pure value. Keeps the watched keys (not their values) to turn a snapshot into the erasures it implies: its memory
+// grows with what is watched.
 
 #include "store/slot_state.hpp"
 

@@ -29,8 +29,7 @@ constexpr int renewals_per_ttl = 3;
 
 edge_controller::edge_controller(caf::actor_config& config, edge_controller_settings settings, caf::actor supervisor,
                                  caf::actor store_client, std::shared_ptr<runtime::directory> directory)
-    : runtime::observed_actor{config, "edge controller", edge_names::controller(settings.node)}, settings_{std::move(
-                                                                                                     settings)},
+    : observed_actor{config, "edge controller", edge_names::controller(settings.node)}, settings_{std::move(settings)},
       supervisor_{std::move(supervisor)}, store_client_{store_client}, directory_{std::move(directory)},
       store_{*this, std::move(store_client)}, eid_lease_{hash_text("EIDs", settings_.lease) | 1} {
   for (const auto& mapping : settings_.mappings)

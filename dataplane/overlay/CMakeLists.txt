@@ -1,5 +1,5 @@
 glocal_library(glocal_overlay
-  SOURCES encapsulation.cpp lisp.cpp lisp_gpe_nsh.cpp
+  SOURCES encapsulation.cpp lisp.cpp lisp_gpe_nsh.cpp underlay_error.cpp
   LINKS glocal_wire)
 
 glocal_test(overlay_test

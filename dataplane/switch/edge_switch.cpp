@@ -143,6 +143,8 @@ void edge_switch::drop(const packet& gone, drop_reason reason) noexcept {
 bool edge_switch::admit_from_underlay(const port_config& port, arrival& in) noexcept {
   if (do_local_duty(port, in))
     return false;
+  if (in.parsed.is_icmp_error && pass_on_underlay_error(port, in))
+    return false;
   if (!is_overlay(in.parsed) || !owns(port, in.parsed.tuple.destination)) {
     // Routers chatter (MLD, router solicitations): told apart from what somebody aims at us.
     drop(in.frame,

@@ -207,6 +207,9 @@ private:
   void miss_of_error(arrival& in) noexcept;
   void drop_with_error(arrival& in, drop_reason reason, icmp_error what, std::size_t mtu,
                        const port_config& at) noexcept;
+  void drop_with_error(arrival& in, drop_reason reason, icmp_error what, std::size_t mtu, const port_config& at,
+                       const ip_address& from) noexcept;
+  [[nodiscard]] bool pass_on_underlay_error(const port_config& port, arrival& in) noexcept;
 
   // edge_switch_fragments.cpp: packets in pieces
   [[nodiscard]] bool admit_fragment(arrival& in) noexcept;

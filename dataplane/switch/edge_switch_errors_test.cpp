@@ -185,3 +185,96 @@ TEST_CASE("where traffic of no service has no entries, errors about it pass by t
   it.receive(host, error_of("10.1.0.7", reply()));
   CHECK(it.new_drops() == "error_unknown_flow 1");
 }
+
+namespace {
+
+/// What the router at 192.0.1.254 says about `frame`, of which it quotes `quoted` bytes at most.
+bytes underlay_says(const bytes& frame, icmp_error what, std::uint16_t mtu = 1500, std::uint32_t quoted = 576) {
+  packet_buffer buffer{frame};
+  auto about = parsed(frame);
+  about.ip_total_length = std::min(about.ip_total_length, quoted);
+  if (write_icmp_error(buffer.view, about, what, mtu, parse_ip("192.0.1.254").value()))
+    std::abort();
+  set_ethernet_addresses(buffer.view.data, edge_mac, host_mac);
+  return buffer.frame();
+}
+
+/// "PORT: FROM says TYPE MTU about FLOW" of each error that was sent, through the overlay or not.
+flows errors_of(edge& it) {
+  flows out;
+  for (const auto& [port, frame] : it.sent()) {
+    packet_buffer buffer{frame};
+    if (overlay_header header; port == under)
+      REQUIRE_FALSE(decapsulate(buffer.view, parsed(frame), header));
+    const auto error = buffer.frame();
+    const auto said = parsed(error);
+    REQUIRE(said.is_icmp_error);
+    auto from = said.tuple.source;
+    std::memcpy(from.octets.data(), error.data() + said.l3_offset + (from.is_v4() ? 12 : 8), from.is_v4() ? 4 : 16);
+    out.push_back(std::to_string(port) + ": " + to_string(from) + " says " + std::to_string(said.icmp_type) + " " +
+                  std::to_string(load_be32(error.data() + said.l4_offset + 4)) + " about " +
+                  to_string(said.tuple.reversed()));
+  }
+  return out;
+}
+
+} // namespace
+
+TEST_CASE("what the underlay says about an overlay packet is told to the source of the inner one") {
+  edge it;
+  it.receive(host, long_request().build());
+  decide(it, it.packet_ins().at(0), elsewhere());
+  const auto sent = it.sent().at(0).frame;
+  const std::string about = " about tcp 10.1.0.7:51514 > 203.0.113.9:80";
+
+  SECTION("with the room that the outer headers leave, and no more of the packet than was quoted") {
+    it.receive(under, underlay_says(sent, icmp_error::packet_too_big));
+    CHECK(errors_of(it) == flows{"0: 192.0.1.254 says 3 1456" + about}); // IPv4 20, UDP 8, LISP 8, NSH 8
+    CHECK(it.new_drops() == "underlay_too_narrow 1");
+    it.receive(under, underlay_says(sent, icmp_error::packet_too_big, 1500, 128));
+    CHECK(parsed(it.sent().at(0).frame).payload_length == 128 - 44);
+  }
+  SECTION("so that traceroute shows the underlay's routers") {
+    it.receive(under, underlay_says(sent, icmp_error::time_exceeded));
+    CHECK(errors_of(it) == flows{"0: 192.0.1.254 says 11 0" + about});
+    CHECK(it.new_drops() == "ttl_expired 1");
+  }
+  SECTION("it is only counted when too little is quoted") {
+    for (std::uint32_t quoted = 28; quoted < 44 + 20 + 8; ++quoted) {
+      it.receive(under, underlay_says(sent, icmp_error::packet_too_big, 1500, quoted));
+      REQUIRE(it.new_drops() == "underlay_too_narrow 1");
+    }
+    CHECK(it.sent().empty());
+  }
+  SECTION("or when it can't be true") {
+    const auto ours = [](const packet_builder& inner, std::uint32_t tenant = 0, const char* to = "192.0.2.1") {
+      return from_overlay(inner.build(), {.instance_id = tenant}, "192.0.1.1", to);
+    };
+    it.receive(under, underlay_says(ours(request(1)), icmp_error::packet_too_big));
+    it.receive(under, underlay_says(ours(request(), 7), icmp_error::packet_too_big));
+    it.receive(under, underlay_says(sent, icmp_error::packet_too_big, 575));
+    it.receive(under, underlay_says(sent, icmp_error::packet_too_big, 9000));
+    CHECK(it.new_drops() == "underlay_too_narrow 4");
+    it.receive(under, underlay_says(ours(request(), 0, "192.0.9.9"), icmp_error::packet_too_big));
+    it.receive(under, underlay_says(from_overlay(request().build(), {}, another_edge, "192.0.2.1"),
+                                    icmp_error::packet_too_big));
+    CHECK(it.new_drops() == "unexpected_on_underlay 2");
+    CHECK(it.sent().empty());
+  }
+}
+
+TEST_CASE("an edge amid a chain passes the underlay's word back, also to a source of the other IP version") {
+  edge it;
+  it.order(set_mappings{
+      eid_table::make({remote_route("2001:db8:1::/48", another_edge), remote_route("2001:db8:9::/48", "192.0.2.1")})
+          .value()});
+  it.order(set_path{here()});
+  const auto inner = packet_builder{}.ip("2001:db8:1::7", "2001:db8:9::9").udp(1, 2).payload(bytes(1452)).build();
+  it.receive(under, from_overlay(inner, at_step(spi_of(path, direction::forward), 255), another_edge));
+  REQUIRE(it.sent().at(0).port == in_arm);
+  it.receive(out_arm, inner);
+  const auto sent = it.sent().at(0);
+  REQUIRE(sent.port == under);
+  it.receive(under, underlay_says(sent.frame, icmp_error::packet_too_big));
+  CHECK(errors_of(it) == flows{"1: 64:ff9b::c000:1fe says 2 1456 about udp [2001:db8:1::7]:1 > [2001:db8:9::9]:2"});
+}

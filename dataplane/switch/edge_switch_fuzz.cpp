@@ -3,6 +3,7 @@
 // packet that entered was sent, dropped under a reason, or is held.
 
 #include "dataplane/switch/testing/bench.hpp"
+#include "dataplane/wire/icmp_error.hpp"
 
 #include <cstdlib>
 #include <cstring>
@@ -67,6 +68,16 @@ std::vector<bytes> starting_points() {
                                      parse_ip("192.0.1.1").value(), edge_mac, host_mac, under, 1600);
     if (!encapsulate(inner.view, through, {.spi = has_nsh ? 100u : 0u, .si = 255, .has_nsh = has_nsh}, parsed(request)))
       frames.push_back(inner.frame());
+  }
+  for (const auto what : {icmp_error::packet_too_big, icmp_error::time_exceeded}) { // of the underlay, about ours
+    packet_buffer sent{request};
+    const auto away = make_tunnel(lisp_gpe_nsh(), parse_ip("192.0.1.1").value(), parse_ip("192.0.2.1").value(),
+                                  edge_mac, host_mac, under, 1600);
+    if (encapsulate(sent.view, away, {.spi = 100, .si = 255, .has_nsh = true}, parsed(request)) ||
+        write_icmp_error(sent.view, parsed(sent.frame()), what, 1500, parse_ip("192.0.1.254").value()))
+      std::abort();
+    set_ethernet_addresses(sent.view.data, edge_mac, host_mac);
+    frames.push_back(sent.frame());
   }
   packet_buffer traced{request};
   const auto through = make_tunnel(lisp_gpe_nsh(), parse_ip("192.0.2.1").value(), parse_ip("192.0.1.1").value(),
@@ -160,6 +171,8 @@ extern "C" std::size_t glocal_fuzz_seed_input(std::size_t index, std::uint8_t* o
     append(0x84, static_cast<std::uint8_t>(index), frames[0]); // a trace, of all or of drops
     append(0x88, 0, frame);
   }
+  if (parsed(frame).is_icmp_error)
+    append(0x20 | host, 2, frames[0]); // what it is about
   append(static_cast<std::uint8_t>(0x30 | (index % frames.size() >= 5 ? under : host)), 2, frame);
   if (index >= frames.size()) {
     append(0x70 | out_arm, 3, frames[0]);

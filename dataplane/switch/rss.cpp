@@ -106,8 +106,11 @@ std::size_t lcore_spread::owner_of(byte_view frame) const noexcept {
   address_pair inner;
   if (read_addresses(carried(of), inner))
     of = inner;
-  if (read_addresses(quoted(of), inner))
+  if (read_addresses(quoted(of), inner)) {
     of = inner;
+    if (read_addresses(carried(of), inner)) // the underlay's word about an overlay packet
+      of = inner;
+  }
   return owner_of(of.source, of.destination);
 }
 

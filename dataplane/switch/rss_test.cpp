@@ -45,6 +45,10 @@ TEST_CASE("all that concerns a connection belongs to one lcore") {
             wanted);
     REQUIRE(spread.owner_of(from_overlay(there, at_step(200, 255))) == wanted);
     REQUIRE(spread.owner_of(from_overlay(there, {.instance_id = 3})) == wanted);
+    REQUIRE(owner(spread, packet_builder{}
+                              .ip("192.0.2.254", "192.0.2.1")
+                              .raw(ip_protocol::icmp, message_about(11, from_overlay(there, at_step(200, 255))))) ==
+            wanted);
     // A later fragment, which has no ports.
     REQUIRE(spread.owner_of(with_byte(there, 21, 8)) == wanted);
     REQUIRE(spread.owner_of(parse_ip(host).value(), parse_ip("203.0.113.9").value()) == wanted);

@@ -66,6 +66,7 @@ std::string_view to_string(drop_reason reason) noexcept {
   case unknown_port: return "unknown_port";
   case no_headroom: return "no_headroom";
   case mtu_exceeded: return "mtu_exceeded";
+  case underlay_too_narrow: return "underlay_too_narrow";
   case no_buffer: return "no_buffer";
   case tx_full: return "tx_full";
   }

@@ -83,6 +83,7 @@ enum class drop_reason : std::uint8_t {
   unknown_port,         ///< the action's port is not there, any more or yet
   no_headroom,          ///< no room before the packet for its outer headers
   mtu_exceeded,         ///< longer than the output port takes
+  underlay_too_narrow,  ///< a router of the underlay says that it dropped an overlay packet as too long
   no_buffer,            ///< no packet buffer left
   tx_full,              ///< the port took fewer packets than offered
 };

@@ -16,6 +16,16 @@ constexpr std::uint16_t v4_fragmentation_needed = 0x0304, v4_time_exceeded = 0x0
 
 } // namespace
 
+std::optional<icmp_error> icmp_error_of(const parsed_packet& parsed) noexcept {
+  const bool is_v4 = parsed.kind == packet_kind::ipv4;
+  const auto said = parsed.icmp_type << 8 | parsed.icmp_code;
+  if (said == (is_v4 ? v4_fragmentation_needed : v6_packet_too_big))
+    return icmp_error::packet_too_big;
+  if (said == (is_v4 ? v4_time_exceeded : v6_time_exceeded))
+    return icmp_error::time_exceeded;
+  return std::nullopt;
+}
+
 bool may_be_reported(const parsed_packet& about) noexcept {
   return about.is_ip() && about.fragment_offset == 0 && !about.is_icmp_error && (!about.is_icmp() || about.is_echo()) &&
          !about.tuple.destination.is_multicast() && !is_martian_source(about.tuple.source);

@@ -1,15 +1,20 @@
 #pragma once
 // ICMP and ICMPv6 errors an edge sends about packets it can't forward.
 //
-// Errors of others need nothing from here: parse() reads which flow they are about.
+// Of others' errors parse() reads which flow they are about.
 // Threading: pure functions. Sources: RFC 792, 1191, 1812 section 4.3.2, 4443, 8201.
 
 #include "dataplane/wire/packet.hpp"
 #include "dataplane/wire/parse.hpp"
 
+#include <optional>
+
 namespace glocal::dataplane {
 
 enum class icmp_error : std::uint8_t { packet_too_big, time_exceeded };
+
+/// Which of these an error of somebody else is, if any. REQUIRES: parsed.is_icmp_error.
+[[nodiscard]] std::optional<icmp_error> icmp_error_of(const parsed_packet& parsed) noexcept;
 
 /// An error about an error, a multicast or a source that is nobody would do harm (RFC 1812 section 4.3.2.7, RFC 4443
 /// section 2.4 e). ICMP other than echo counts as error.

@@ -8,7 +8,7 @@ import sys
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts" / "demo.d"))
 
 from figure3 import CLUSTER, CONFIG, EDGES, GOOD, MALICIOUS, WebSites  # noqa: E402
-from lab import GLOCAL, await_edges, dropped_by_nft, edited, glocal, in_host, run_scenario  # noqa: E402
+from lab import GLOCAL, await_edges, dropped_by_nft, edited, eventually, glocal, in_host, run_scenario, status_by_node  # noqa: E402
 
 ROUTER = "2001:db8:9::9"
 # Behind the router: nobody answers ARP or ND for them.
@@ -65,6 +65,13 @@ def run(report, directory):
         report.check("too long" in told, "the sender hears that the last link is narrow", told)
         told = answer_to_datagram(site, 5000)
         report.check("refused" in told, "and its fragments arrive", told)
+    # One link of the underlay is narrower than the cluster file says, on the way back from the web.
+    in_host("core", "ip", "link", "set", "port2", "mtu", NARROW + 50)  # the outer headers are 64 bytes
+    for site in SITES:
+        page = in_host("subscriber", "sh", "-c", f"curl --silent --max-time 20 'http://{site}/body.bin' | sha256sum").stdout
+        report.check(page.startswith(web.sha256), "a page comes whole through a narrow underlay", site)
+    narrow = lambda: status_by_node()["inet-edge"]["edge"]["drops"].get("underlay_too_narrow")
+    report.check(eventually(narrow, "the drops are counted"), "and the edge before it says so", narrow())
     blocked = in_host("subscriber", "curl", "--silent", "--max-time", 2, f"http://{BAD_SITE}/", check=False)
     dropped = dropped_by_nft("fw-1") + dropped_by_nft("fw-2")
     report.check(blocked.returncode != 0 and dropped > 0, "the firewalls see IPv6", f"{dropped} packets dropped")

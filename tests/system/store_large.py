@@ -1,14 +1,18 @@
 """A table that is larger than any queue on its way, through the command line: scanned, watched by a reader who takes its time,
-backed up and restored. Usage: store_large.py [ROWS]"""
+backed up while a node dies, and restored. Usage: store_large.py [ROWS]"""
 
 import json
+import os
+import re
+import shutil
+import signal
 import subprocess
 import sys
 import time
 
-from store_api import CLUSTER, TEXT, TOKEN, answer, row
+from store_api import CLUSTER, NODES, SLOTS, TEXT, TOKEN, answer, row
 
-from lab import GLOCAL, Failure, glocal, run_scenario
+from lab import GLOCAL, Failure, glocal, in_host, run_scenario, status_by_node
 
 ROWS = int(sys.argv[1]) if len(sys.argv) > 1 else 300_000
 LEASED = 40_000
@@ -21,6 +25,36 @@ def fill(prefix, count, **more):
         status, said = answer("s1", "batch", body={"operations": rows, "timeout_ms": 10_000})
         if status != 200:
             raise Failure(f"a batch: {status} {said}")
+
+
+def stop_amid_a_slot(backup, partial):
+    """The slot that it has less than a third of as it stands still, so more is to come than a socket holds; None if it ends first."""
+    while True:
+        backup.send_signal(signal.SIGSTOP)
+        if backup.returncode is not None or os.waitid(os.P_PID, backup.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT).si_code != os.CLD_STOPPED:
+            return None
+        for file in partial.glob("slot-*"):
+            if 0 < file.stat().st_size < ROWS // SLOTS * 50:
+                return int(re.search(r"\d+", file.name)[0])
+        backup.send_signal(signal.SIGCONT)
+        time.sleep(0.002)
+
+
+def back_up_while_a_node_dies(report, to):
+    for _ in range(5):
+        with subprocess.Popen([GLOCAL, "store", "backup", to], text=True, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE) as backup:
+            try:
+                if (slot := stop_amid_a_slot(backup, to.with_suffix(".partial"))) is not None:
+                    serves = lambda node: any(each["slot"] == slot and each["serving"] for each in answer(node, "status")[1]["slots"])
+                    primary = next(filter(serves, NODES))
+                    in_host(primary, "kill", "-KILL", status_by_node()[primary]["pid"])
+            finally:
+                backup.send_signal(signal.SIGCONT)
+            said = backup.communicate()[1]
+        if slot is not None:
+            return report.check(backup.returncode == 0, "a backup goes on when the node it reads from dies", f"{primary}, slot {slot} {said if backup.returncode else ''}".strip())
+        shutil.rmtree(to)
+    raise Failure("no backup was caught amid a slot")
 
 
 def run(report, directory):
@@ -48,7 +82,7 @@ def run(report, directory):
     lease = answer("s1", "lease/grant", body={"ttl_ms": 600_000})[1]["lease"]
     fill("leased/", LEASED, lease=lease)
     answer("s1", "lease/revoke", body={"lease": lease})
-    timed("store", "backup", directory / "backup")
+    back_up_while_a_node_dies(report, directory / "backup")
     glocal("down", CLUSTER)
     glocal("up", config)
     timed("store", "restore", directory / "backup")
