@@ -75,6 +75,8 @@ struct counters {
   counter packet_ins, events_lost;
   /// ICMP errors of ours.
   counter errors_sent;
+  /// Packets more than came, since long ones were sent in pieces.
+  counter fragments_made;
   /// Packets held now, and the most there ever were at once.
   counter held_now, held_peak;
   /// Flows in the table now, installed since the start, and programmed again because their path changed.

@@ -317,6 +317,8 @@ private:
   [[nodiscard]] static overlay_header header_for(const eid_route& to, const overlay_header& header) noexcept {
     return to.is_site() ? overlay_header{.instance_id = header.instance_id} : header;
   }
+  template <class Send>
+  void send_in_pieces(arrival& in, std::size_t mtu, Send&& send_piece) noexcept;
   void deliver(arrival& in, port_id port, std::uint16_t vlan = 0) noexcept;
   void encapsulate_to(arrival& in, const ip_address& rloc, const overlay_header& header) noexcept;
   [[nodiscard]] drop_verdict encapsulate_traced(arrival& in, const tunnel_table::way& way,

@@ -120,15 +120,6 @@ TEST_CASE("a packet too long for the way is dropped, and its source is told what
     CHECK(it.new_drops() == "mtu_exceeded 1");
     CHECK(it.sent_flows() == flows{"1 51514>80"});
   }
-  SECTION("without \"don't fragment\" nobody is told") {
-    auto frame = query().payload(bytes(1470)).build();
-    frame[20] = std::byte{0}; // DF
-    store_be16(frame.data() + 24, 0);
-    store_be16(frame.data() + 24, internet_checksum(byte_view{frame}.subspan(14, 20)));
-    it.receive(host, frame);
-    CHECK(it.new_drops() == "mtu_exceeded 1");
-    CHECK(it.sent().empty());
-  }
 }
 
 TEST_CASE("who sends a packet that ends its hops here is told, but not for others' sake, nor too often") {

@@ -147,3 +147,50 @@ TEST_CASE("what is for the edge itself has to come whole") {
   it.receive(under, fragment_of(inner, 7, 0, 32));
   CHECK(it.new_drops() == "fragment 3");
 }
+
+TEST_CASE("IPv4 that is too long for its way and does not forbid it goes on in pieces") {
+  edge it;
+  bytes data(1572);
+  for (std::size_t i = 0; i < data.size(); ++i)
+    data[i] = std::byte(i % 251);
+  const auto inner_frames = [&] {
+    std::vector<bytes> out;
+    for (const auto& [port, frame] : it.sent()) {
+      packet_buffer buffer{frame};
+      if (overlay_header header; port == under)
+        REQUIRE_FALSE(decapsulate(buffer.view, parsed(frame), header));
+      out.push_back(buffer.frame());
+      set_ethernet_addresses(out.back().data(), edge_mac, host_mac);
+    }
+    return out;
+  };
+  const auto one_hop_on = [](bytes frame) {
+    auto what = parsed(frame);
+    REQUIRE_FALSE(decrement_ttl(frame.data(), what));
+    return frame;
+  };
+  auto narrow = attachment(host, "10.1.0.1/16");
+  narrow.mtu = 700;
+  const auto inward = packet_builder{}.ip("203.0.113.9", "10.1.0.7").udp(53, 5000).payload(data).build();
+
+  SECTION("in front of a narrow host") {
+    it.order(add_port{narrow});
+    it.receive(under, from_overlay(fragment_of(reply().payload(bytes(1461)).build(), 7, 0, 9999), {}));
+    CHECK(offsets(it, host) == places{0, 680, 1360});
+    CHECK(it.channel.statistics().fragments_made.value() == 2);
+  }
+  SECTION("pieces of pieces say where they stand in the whole") {
+    it.order(add_port{narrow});
+    it.receive(under, from_overlay(fragment_of(inward, 7, 0, 800), {}));
+    it.receive(under, from_overlay(fragment_of(inward, 7, 800, 800), {}));
+    CHECK(inner_frames() == std::vector{fragment_of(inward, 7, 0, 680), fragment_of(inward, 7, 680, 120),
+                                        fragment_of(inward, 7, 800, 680), fragment_of(inward, 7, 1480, 100)});
+  }
+  SECTION("before it is encapsulated") {
+    const auto outward = query().payload(data).build();
+    it.receive(host, fragment_of(outward, 7, 0, 9999)); // whole, and without "don't fragment"
+    CHECK(inner_frames() ==
+          std::vector{one_hop_on(fragment_of(outward, 7, 0, 1544)), one_hop_on(fragment_of(outward, 7, 1544, 9999))});
+  }
+  CHECK(it.new_drops() == "none");
+}

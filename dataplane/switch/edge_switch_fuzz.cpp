@@ -58,10 +58,13 @@ void answer(bench& it, std::uint8_t choice) {
 
 std::vector<bytes> starting_points() {
   const auto request = packet_builder{}.ip("10.1.0.7", "203.0.113.9").tcp(51514, 80, tcp_flag::syn).build();
-  std::vector<bytes> frames{request, packet_builder{}.ip("10.1.0.7", "203.0.113.9").udp(5000, 53).build(),
-                            packet_builder{}.ip("2001:db8::7", "2001:db8::9").tcp(1, 80).build(),
-                            packet_builder{}.ip("10.1.0.7", "10.1.0.1").echo_request(1).build(),
-                            arp_request(host_mac, "10.1.0.7", "10.1.0.1")};
+  std::vector<bytes> frames{
+      request,
+      packet_builder{}.ip("10.1.0.7", "203.0.113.9").udp(5000, 53).build(),
+      packet_builder{}.ip("2001:db8::7", "2001:db8::9").tcp(1, 80).build(),
+      packet_builder{}.ip("10.1.0.7", "10.1.0.1").echo_request(1).build(),
+      fragment_of(packet_builder{}.ip("10.1.0.7", "10.1.0.8").udp(1, 2).payload(bytes(3000)).build(), 7, 0, 1600),
+      arp_request(host_mac, "10.1.0.7", "10.1.0.1")};
   for (const bool has_nsh : {false, true}) {
     packet_buffer inner{request};
     const auto through = make_tunnel(has_nsh ? lisp_gpe_nsh() : lisp(), parse_ip("192.0.2.1").value(),
@@ -145,7 +148,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   std::uint64_t dropped = 0;
   for (const auto& each : counts.drops)
     dropped += each.value();
-  if (dropped + counts.held_now.value() > entered + 2)
+  if (dropped + counts.held_now.value() > entered + 2 + counts.fragments_made.value())
     std::abort();
   return 0;
 }
@@ -173,7 +176,7 @@ extern "C" std::size_t glocal_fuzz_seed_input(std::size_t index, std::uint8_t* o
   }
   if (parsed(frame).is_icmp_error)
     append(0x20 | host, 2, frames[0]); // what it is about
-  append(static_cast<std::uint8_t>(0x30 | (index % frames.size() >= 5 ? under : host)), 2, frame);
+  append(static_cast<std::uint8_t>(0x30 | (index % frames.size() >= 6 ? under : host)), 2, frame);
   if (index >= frames.size()) {
     append(0x70 | out_arm, 3, frames[0]);
     append(0x30 | under, 2, frames.back());

@@ -1,4 +1,5 @@
 #include "dataplane/switch/edge_switch.hpp"
+#include "dataplane/wire/fragmentation.hpp"
 #include "dataplane/wire/tcp_mss.hpp"
 
 namespace glocal::dataplane {
@@ -72,14 +73,35 @@ void edge_switch::route_by_eid(arrival& in, const eid_route* route, const overla
     encapsulate_to(in, route->rloc, header_for(*route, header));
 }
 
+/// REQUIRES: may_be_split(in.parsed, mtu).
+template <class Send>
+void edge_switch::send_in_pieces(arrival& in, std::size_t mtu, Send&& send_piece) noexcept {
+  while (in.parsed.ip_total_length > mtu) {
+    auto rest = in;
+    if (!out_->allocate(rest.frame))
+      return drop(in.frame, drop_reason::no_buffer);
+    if (const auto bad = split_ipv4(in.frame, in.parsed, mtu, rest.frame, rest.parsed)) {
+      out_->release(rest.frame);
+      return drop(in.frame, *bad);
+    }
+    counters_.fragments_made.add();
+    send_piece(in);
+    in = rest;
+  }
+  send_piece(in);
+}
+
 void edge_switch::deliver(arrival& in, port_id id, std::uint16_t vlan) noexcept {
   const auto* port = ports_.find(id);
   if (port == nullptr)
     return drop(in.frame, drop_reason::unknown_port);
-  if (in.parsed.ip_total_length > port->mtu)
+  const bool fits = in.parsed.ip_total_length <= port->mtu;
+  if (!fits && !may_be_split(in.parsed, port->mtu))
     return drop_with_error(in, drop_reason::mtu_exceeded, icmp_error::packet_too_big, port->mtu, *port);
   if ((in.parsed.tcp_flags & tcp_flag::syn) != 0)
     clamp_mss(in.frame.data, in.parsed, port->mtu);
+  if (!fits)
+    return send_in_pieces(in, port->mtu, [&](arrival& piece) { deliver(piece, id, vlan); });
   if (const auto bad = set_vlan(in.frame, in.parsed, vlan)) // a tag belongs to the link it came by
     return drop(in.frame, *bad);
   const auto hop = next_hop(*port, in.parsed.tuple.destination);
@@ -96,8 +118,11 @@ void edge_switch::encapsulate_to(arrival& in, const ip_address& rloc, const over
   const auto bad = in.frame.is_traced() ? encapsulate_traced(in, *way, header)
                                         : encapsulate(in.frame, way->through, header, in.parsed);
   if (bad == drop_reason::mtu_exceeded) {
+    const auto room = room_for_inner(way->through, header);
+    if (may_be_split(in.parsed, room)) // before they are encapsulated (RFC 9300 section 7.1)
+      return send_in_pieces(in, room, [&](arrival& piece) { encapsulate_to(piece, rloc, header); });
     const auto* from = in.where.is_port() ? ports_.find(in.where.port()) : nullptr;
-    return drop_with_error(in, *bad, icmp_error::packet_too_big, room_for_inner(way->through, header),
+    return drop_with_error(in, *bad, icmp_error::packet_too_big, room,
                            from != nullptr ? *from : *ports_.find(way->through.out_port));
   }
   if (bad)

@@ -108,6 +108,8 @@ void add_edge(exposition& out, const status_sources& node) {
       counted.classifier_lookups);
   one("glocal_edge_icmp_errors_sent_total", "counter", "Sources told that their packets are too long or end here.",
       counted.errors_sent);
+  one("glocal_edge_fragments_made_total", "counter", "Further pieces of IPv4 packets that were too long for their way.",
+      counted.fragments_made);
   one("glocal_edge_packet_ins_total", "counter", "First packets handed to a service module.", counted.packet_ins);
   one("glocal_edge_events_lost_total", "counter", "Events the switch agent's ring had no room for.",
       counted.events_lost);

@@ -18,6 +18,8 @@ CLOSED_PORT = """
 import socket, sys
 out = socket.socket(socket.AF_INET6 if ":" in sys.argv[1] else socket.AF_INET, socket.SOCK_DGRAM)
 out.settimeout(20)
+if sys.argv[3:]:
+    out.setsockopt(socket.IPPROTO_IP, 10, 5)  # IP_MTU_DISCOVER, IP_PMTUDISC_OMIT: no "don't fragment", whatever it has heard
 out.connect((sys.argv[1], 9))
 out.send(bytes(int(sys.argv[2])))
 out.recv(1)
@@ -44,8 +46,8 @@ def config(directory):
     return file
 
 
-def answer_to_datagram(site, size):
-    return in_host("subscriber", "/usr/bin/python3", "-c", CLOSED_PORT, site.strip("[]"), size, check=False).stderr.splitlines()[-1]
+def answer_to_datagram(site, size, *how):
+    return in_host("subscriber", "/usr/bin/python3", "-c", CLOSED_PORT, site.strip("[]"), size, *how, check=False).stderr.splitlines()[-1]
 
 
 def run(report, directory):
@@ -65,6 +67,8 @@ def run(report, directory):
         report.check("too long" in told, "the sender hears that the last link is narrow", told)
         told = answer_to_datagram(site, 5000)
         report.check("refused" in told, "and its fragments arrive", told)
+    told = answer_to_datagram(SITES[0], 5000, "may be fragmented")
+    report.check("refused" in told, "what is too long for that link and allows it arrives in pieces", told)
     # One link of the underlay is narrower than the cluster file says, on the way back from the web.
     in_host("core", "ip", "link", "set", "port2", "mtu", NARROW + 50)  # the outer headers are 64 bytes
     for site in SITES:
