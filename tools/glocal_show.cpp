@@ -64,6 +64,11 @@ std::string encrypted(const json& peers) {
   return up == 0 ? "-" : sealed == up ? "yes" : sealed == 0 ? "no" : std::to_string(sealed) + "/" + std::to_string(up);
 }
 
+std::string ready_cell(const json& status) {
+  const auto& missing = at(status, {"edge", "missing_ports"});
+  return cell(at(status, {"ready"})) + (missing.is_number() && missing > 0 ? ", ports missing: " + cell(missing) : "");
+}
+
 void print_section(const std::string& text) {
   if (!text.empty())
     std::cout << '\n' << text;
@@ -81,7 +86,7 @@ void print_status(const node::cluster_state& state, const std::vector<answer>& a
   for (const auto& one : answers) {
     const auto& body = one.body;
     const auto& uptime = at(body, {"uptime_s"});
-    nodes.add({one.node, cell(at(body, {"roles"})), one.reachable ? cell(at(body, {"ready"})) : "unreachable",
+    nodes.add({one.node, cell(at(body, {"roles"})), one.reachable ? ready_cell(body) : "unreachable",
                cell(at(body, {"pid"})), uptime.is_number() ? shown_seconds(uptime.get<double>()) : "-",
                peers_up(at(body, {"peers"})), encrypted(at(body, {"peers"}))});
     if (const auto& edge = at(body, {"edge"}); edge.is_object()) {

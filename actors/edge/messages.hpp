@@ -116,6 +116,8 @@ struct use_detours {
 };
 /// Switch agent → itself: time to forget paths without flows.
 struct idle_paths_due {};
+/// Switch agent → itself: time to look whether its ports have their devices.
+struct ports_due {};
 /// The actor of a flow_eraser → itself: time to ask the store again.
 struct erasures_due {};
 /// Path keeper → switch agent: the paths its switch has; answered with paths_in_use.
@@ -213,6 +215,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::instance_turned)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::edges_unreachable)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::use_detours)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::idle_paths_due)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::ports_due)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::erasures_due)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::which_paths)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::paths_in_use)

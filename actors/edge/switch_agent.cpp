@@ -61,6 +61,7 @@ switch_agent::switch_agent(caf::actor_config& config, switch_agent_settings sett
 caf::behavior switch_agent::make_behavior() {
   for (const auto& port : settings_.ports)
     submit(add_port{port});
+  keep_ports_open();
   trust_edges();
   refresh_routes();
   watch_global_state();
@@ -80,6 +81,7 @@ caf::behavior switch_agent::make_behavior() {
       },
       [this](runtime::sweep_atom) { look_after_trace(); },
       [this](idle_paths_due) { forget_idle_paths(); },
+      [this](ports_due) { keep_ports_open(); },
       [this](const program_flows& answers) {
         for (const auto& path : answers.paths)
           if (paths_.try_emplace(path.id, path).second)
@@ -371,6 +373,24 @@ caf::result<void> switch_agent::open(const open_instance& instance) {
   return {};
 }
 
+/// An interface may be made after the edge has started, or deleted and made again: a bond, a container's veth.
+void switch_agent::keep_ports_open() {
+  delayed_send(this, std::chrono::seconds{1}, ports_due{});
+  for (const auto& port : settings_.ports) {
+    const auto state = southbound_.state_of(port.id);
+    if (state == port_state::lost)
+      (void)southbound_.submit(remove_port{port.id}); // when it is busy, the next time
+    if (state == port_state::open || (state == port_state::closed && southbound_.submit(add_port{port}))) {
+      if (missing_ports_.erase(port.name) > 0)
+        spdlog::info("port {} is open", port.name);
+    } else if (missing_ports_.insert(port.name).second) {
+      const auto what = "port " + port.name + " is without its device " + port.device + ", and waits for it";
+      spdlog::warn("{}", what);
+      note_error(what);
+    }
+  }
+}
+
 void switch_agent::close(const close_instance& instance) {
   const auto arms = local_.extract(instance.instance);
   if (!arms)
@@ -430,6 +450,7 @@ const service_binding* switch_agent::binding_on(model::path_id path) const {
 runtime::state_entries switch_agent::state_summary() const {
   const auto number = [](std::uint64_t value) { return std::to_string(value); };
   return {{"ready", mappings_live_ ? "true" : "false"},
+          {"missing_ports", std::to_string(missing_ports_.size())},
           {"packet_ins", number(tally_.packet_ins)},
           {"path_misses", number(tally_.path_misses)},
           {"paths_resolved", number(tally_.paths_resolved)},

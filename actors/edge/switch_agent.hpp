@@ -141,6 +141,7 @@ private:
   void close(const close_instance& instance);
   void submit(dataplane::command order);
   void submit_waiting();
+  void keep_ports_open();
 
   [[nodiscard]] const service_binding* binding_of(std::uint64_t cookie) const;
   /// Of the path's service as it is bound now; nullptr when either is not known.
@@ -195,6 +196,8 @@ private:
   // The watched global state.
   std::map<model::path_id, model::service_path> paths_;
   std::map<std::string, model::vnf_instance> instances_;
+  /// Names of those of the settings that have no device now.
+  std::set<std::string> missing_ports_;
   eid_view eids_{settings_.node, settings_.attachments};
   std::vector<service_binding> bindings_;
   bool mappings_live_ = false, paths_live_ = false;

@@ -72,7 +72,7 @@ public:
       if (each.on == nullptr)
         continue;
       taken[each.on->opened->id()] = true;
-      if (each.is_closing || each.on->words != config.device)
+      if (each.is_closing || each.on->words != config.device || each.on->opened->is_lost())
         continue;
       shared = each.on;
       is_vlan_taken |= each.vlan == config.vlan;
@@ -222,9 +222,11 @@ expected<void, submit_error> lcores::submit_port(command&& order) {
   }
   const auto on = is_new ? ports_->device_for(config, *buffers_) : known.on;
   if (!on) {
-    spdlog::error("port {}: {}", config.name, on.error().message);
+    if (std::exchange(refusals_[config.id], on.error().message) != on.error().message)
+      spdlog::error("port {}: {}", config.name, on.error().message);
     return unexpected{submit_error::no_device};
   }
+  refusals_[config.id].clear();
   auto* device = (*on)->opened.get();
   if (is_new && config.vlan != 0)
     device->take_all_vlans();
@@ -258,6 +260,13 @@ void lcores::arm() {
 
 bool lcores::empty() const {
   return border_->empty();
+}
+
+port_state lcores::state_of(port_id port) const {
+  const auto& known = (*ports_)[port];
+  if (known.on == nullptr || known.is_closing)
+    return port_state::closed;
+  return known.on->opened->is_lost() ? port_state::lost : port_state::open;
 }
 
 const counters& lcores::statistics() const {

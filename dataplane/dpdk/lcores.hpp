@@ -18,6 +18,7 @@
 #include "dataplane/switch/lcore_group.hpp"
 #include "dataplane/switch/switch_config.hpp"
 
+#include <array>
 #include <functional>
 #include <memory>
 #include <string>
@@ -82,6 +83,7 @@ public:
   [[nodiscard]] std::size_t poll_traces(std::span<trace_record> out) override;
   void arm() override;
   [[nodiscard]] bool empty() const override;
+  [[nodiscard]] port_state state_of(port_id port) const override;
   /// As of lcore_group.
   [[nodiscard]] const counters& statistics() const override;
   [[nodiscard]] std::size_t size() const noexcept { return loops_.size(); }
@@ -104,6 +106,8 @@ private:
   std::vector<std::unique_ptr<lcore_loop>> loops_;
   std::unique_ptr<ports> ports_;
   std::vector<std::thread> threads_;
+  /// Why each port could last not be opened: who tries again and again fills no log.
+  std::array<std::string, max_ports> refusals_;
 };
 
 } // namespace glocal::dataplane

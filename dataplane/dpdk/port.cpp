@@ -143,6 +143,7 @@ expected<std::unique_ptr<port>, port_open_error> port::open(port_id id, const st
 void port::take_over(const std::string& interface) {
   const auto index = if_nametoindex(interface.c_str());
   wake_descriptor_ = packet_socket_of(index);
+  is_af_packet_ = wake_descriptor_ >= 0;
   // A real card passes on only the groups that somebody has joined, and the kernel has no address here.
   const packet_mreq groups{static_cast<int>(index), PACKET_MR_ALLMULTI, 0, {}};
   (void)setsockopt(wake_descriptor_, SOL_PACKET, PACKET_ADD_MEMBERSHIP, &groups, sizeof groups);
@@ -258,12 +259,16 @@ mac_address port::mac() const noexcept {
   return out;
 }
 
-void port::take_all_vlans() const noexcept {
+int port::bound_interface() const noexcept {
   sockaddr_ll bound{};
   socklen_t length = sizeof bound;
-  if (is_tap_ || getsockname(wake_descriptor_, reinterpret_cast<sockaddr*>(&bound), &length) != 0)
-    return;                                                           // DPDK's own devices filter only when asked to
-  const packet_mreq all{bound.sll_ifindex, PACKET_MR_PROMISC, 0, {}}; // ends with the socket
+  return getsockname(wake_descriptor_, reinterpret_cast<sockaddr*>(&bound), &length) == 0 ? bound.sll_ifindex : -1;
+}
+
+void port::take_all_vlans() const noexcept {
+  if (!is_af_packet_) // DPDK's own devices filter only when asked to
+    return;
+  const packet_mreq all{bound_interface(), PACKET_MR_PROMISC, 0, {}}; // ends with the socket
   (void)setsockopt(wake_descriptor_, SOL_PACKET, PACKET_ADD_MEMBERSHIP, &all, sizeof all);
 }
 

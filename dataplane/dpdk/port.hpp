@@ -80,6 +80,8 @@ public:
   [[nodiscard]] int wake_descriptor() const noexcept { return wake_descriptor_; }
   /// A card takes seconds for it after its start; others have it. Cost: a look at the device.
   [[nodiscard]] bool has_link() const noexcept;
+  /// Of `af_packet`: its interface was deleted, and its socket hears nothing any more. Cost: a system call.
+  [[nodiscard]] bool is_lost() const noexcept { return is_af_packet_ && bound_interface() <= 0; }
   /// Whether it fills in checksums of IPv4 headers that it sends.
   [[nodiscard]] bool offloads_checksum() const noexcept { return offloads_checksum_; }
 
@@ -101,6 +103,8 @@ private:
       : id_{id}, name_{std::move(name)}, is_tap_{is_tap}, is_card_{is_card} {}
   /// Of `af_packet`, once it is started.
   void take_over(const std::string& interface);
+  /// Its index; -1 when it is gone.
+  [[nodiscard]] int bound_interface() const noexcept;
   /// A packet socket hears every interface of its namespace until it is bound: what waits by now is not this port's.
   void discard_waiting();
   /// 0, or a negative errno.
@@ -117,7 +121,7 @@ private:
   std::atomic_flag counting_{};
   std::uint64_t missed_ = 0;
   std::optional<kernel_count> count_at_start_;
-  bool is_plugged_ = false, offloads_checksum_ = false;
+  bool is_plugged_ = false, is_af_packet_ = false, offloads_checksum_ = false;
   int wake_descriptor_ = -1;
 };
 

@@ -309,6 +309,13 @@ enum class submit_error : std::uint8_t {
   no_device
 };
 
+enum class port_state : std::uint8_t {
+  open,
+  /// Its device is no more, although another may have the name: only remove_port helps.
+  lost,
+  closed
+};
+
 class southbound {
 public:
   virtual ~southbound() = default;
@@ -326,6 +333,9 @@ public:
   /// thread. Check `empty()` again afterwards, as with spsc_ring.
   virtual void arm() = 0;
   [[nodiscard]] virtual bool empty() const = 0;
+
+  /// A switch without devices of its own loses none. Cost: a system call.
+  [[nodiscard]] virtual port_state state_of(port_id /*port*/) const { return port_state::open; }
 
   /// Any thread.
   [[nodiscard]] virtual const counters& statistics() const = 0;

@@ -103,6 +103,7 @@ json edge_status(const status_sources& sources, const std::vector<actor_record>&
     return actors;
   };
   for (const auto* agent : all_ready("switch agent", true)) {
+    out["missing_ports"] = number_of(*agent, "missing_ports");
     out["paths_resolved"] = number_of(*agent, "paths_resolved");
     out["flows_looked_up"] = number_of(*agent, "flows_looked_up");
   }

@@ -13,7 +13,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lisp"))
 
-from lab import Process, api, enter, eventually, inside, new_directory, sh, start_node  # noqa: E402
+from lab import Process, api, enter, eventually, inside, is_ready, new_directory, sh, start_node  # noqa: E402
 
 GLOCALD = pathlib.Path(os.environ["GLOCAL_BUILD"]) / "tools" / "glocald"
 # The VLANs of a tenant's client and of its server.
@@ -88,8 +88,7 @@ class Trunks(unittest.TestCase):
         cls.file.write_text(CLUSTER)
         cls.processes = []
         cls.make_switch()
-        for edge in ("west", "east"):
-            cls.plug(edge, "edges", edge, 1700, f"tag={NATIVE}", "vlan_mode=native-untagged")
+        cls.plug_trunk("east")
         for tenant, (client, server) in VLANS.items():
             cls.make_host(tenant, 1, client)
             cls.make_host(f"{tenant}-web", 2, server or NATIVE)
@@ -97,6 +96,9 @@ class Trunks(unittest.TestCase):
         cls.make_host("stranger", 1, 40)
         cls.start(start_node(cls.directory, "east", "edges", cls.file, GLOCALD))
         cls.west = cls.start(start_node(cls.directory, "west", "edges", cls.file, GLOCALD))
+        if not eventually(lambda: is_ready(cls.directory, "west")):  # before it has its cable
+            raise AssertionError(cls.west.said())
+        cls.plug_trunk("west")
         cls.await_pages()
 
     @classmethod
@@ -126,6 +128,10 @@ class Trunks(unittest.TestCase):
             sh("ip", "netns", "exec", where, "ethtool", "-K", name, "tx", "off", "gso", "off", "tso", "off", "gro", "off")
             sh("ip", "-n", where, "link", "set", name, "up")
         sh("ovs-vsctl", "--timeout=60", "add-port", "br0", port, *settings)
+
+    @classmethod
+    def plug_trunk(cls, edge):
+        cls.plug(edge, "edges", edge, 1700, f"tag={NATIVE}", "vlan_mode=native-untagged")
 
     @classmethod
     def make_host(cls, name, net, vlan):
@@ -171,6 +177,14 @@ class Trunks(unittest.TestCase):
             self.assertEqual(said("received", "port", "vlan"), [tenant, vlan])
             self.assertEqual(said("rule", "service"), [] if tenant == "green" else [tenant])
             self.assertEqual(said("verdict", "result"), ["delivered"])
+
+    def test_an_interface_that_is_made_anew_is_taken_again(self):
+        sh("ovs-vsctl", "--timeout=60", "del-port", "east")
+        sh("ip", "-n", "edges", "link", "delete", "east")
+        self.assertTrue(eventually(lambda: self.edge("east")["missing_ports"] == 4))
+        self.plug_trunk("east")
+        self.await_pages()
+        self.assertTrue(eventually(lambda: self.edge("east")["missing_ports"] == 0))
 
     def test_an_edge_that_was_killed_has_its_flows_again(self):
         self.west.kill()
