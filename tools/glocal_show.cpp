@@ -187,7 +187,7 @@ std::string arrows(const json& instances) {
   std::string out;
   for (const auto& one : list(instances))
     if (one != "-") // of a branch that the path's flows do not take
-      out += (out.empty() ? "" : " > ") + (one == "" ? "(bypassed)" : cell(one));
+      out += (out.empty() ? "" : " > ") + (one == json("") ? "(bypassed)" : cell(one));
   return out.empty() ? "-" : out;
 }
 

@@ -218,7 +218,7 @@ TEST_CASE("every kernel of the forest agrees with linear search on heavily overl
   // The sets were worth comparing on: many rules won, and misses were seen.
   CHECK(winners.size() > (looks_for_races ? 20 : 80));
   CHECK(misses > (looks_for_races ? 200 : 1000));
-  CHECK(compared > seeds * 250);
+  CHECK(compared > std::size_t{seeds} * 250);
 }
 
 TEST_CASE("a counted lookup finds what the kernels find and touches no more lines than promised") {
