@@ -193,11 +193,12 @@ private:
   std::vector<dataplane::event> scratch_;
   std::vector<dataplane::trace_record> trace_scratch_;
 
+  /// Names of the ports of the settings that have no device now.
+  std::set<std::string> missing_ports_;
+
   // The watched global state.
   std::map<model::path_id, model::service_path> paths_;
   std::map<std::string, model::vnf_instance> instances_;
-  /// Names of those of the settings that have no device now.
-  std::set<std::string> missing_ports_;
   eid_view eids_{settings_.node, settings_.attachments};
   std::vector<service_binding> bindings_;
   bool mappings_live_ = false, paths_live_ = false;

@@ -152,7 +152,6 @@ private:
   /// Null before the first set_classifier. Cost: O(log tenants).
   [[nodiscard]] const classifier* rules_of(std::uint32_t tenant) const noexcept;
   void note_rules_of(port_id port) noexcept;
-  void classify_together(const classifier& rules, std::uint64_t packets) noexcept;
   [[nodiscard]] bool awaits_rules() const noexcept { return config_.awaits_rules && rules_ == nullptr; }
 
   // edge_switch_burst.cpp: all packets of a burst
@@ -161,6 +160,7 @@ private:
   [[nodiscard]] std::size_t admit_alike(std::span<const packet> frames, std::size_t count) noexcept;
   void count_received(port_id port, std::size_t packets, std::uint64_t bytes) noexcept;
   void classify_misses(std::size_t count) noexcept;
+  void classify_together(const classifier& rules, std::uint64_t packets) noexcept;
   /// Of packet `i` of the burst. What an earlier one changed may be this one's flow.
   [[nodiscard]] flow_table::entry entry_of(std::size_t i) const noexcept;
   /// Whether packet `i` need not try the short way: it had no entry, and is to get one. New flows come together.

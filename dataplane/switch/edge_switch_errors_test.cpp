@@ -237,6 +237,12 @@ TEST_CASE("what the underlay says about an overlay packet is told to the source 
     }
     CHECK(it.sent().empty());
   }
+  SECTION("or when the inner packet may be fragmented: its source expects no answer") {
+    it.receive(host, fragment_of(long_request().build(), 7, 0, 9999)); // whole, and without "don't fragment"
+    it.receive(under, underlay_says(it.sent().at(0).frame, icmp_error::packet_too_big));
+    CHECK(it.new_drops() == "underlay_too_narrow 1");
+    CHECK(it.sent().empty());
+  }
   SECTION("or when it can't be true") {
     const auto ours = [](const packet_builder& inner, std::uint32_t tenant = 0, const char* to = "192.0.2.1") {
       return from_overlay(inner.build(), {.instance_id = tenant}, "192.0.1.1", to);
