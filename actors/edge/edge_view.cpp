@@ -7,19 +7,34 @@ namespace glocal::actors {
 
 using namespace dataplane;
 
-std::map<model::tenant_id, std::vector<rule>> compile_rules(const std::vector<service_rules>& services) {
+std::map<model::tenant_id, std::vector<rule>> compile_rules(const std::vector<service_binding>& services) {
+  constexpr std::uint32_t begins = 1u << 18, drops_unknown = 1u << 17, drops_without_store = 1u << 16;
   std::map<model::tenant_id, std::vector<rule>> rules;
-  const auto add = [&](rule_action meaning) {
-    for (const auto& [cookie, service] : services)
-      for (const auto& match : service.matches)
-        if (meaning == rule_action::decide || !match.vlan)
-          rules[service.tenant].push_back({meaning == rule_action::decide ? match : match.mirrored(), service.priority,
-                                           cookie, static_cast<std::uint32_t>(meaning)});
-  };
-  // Rules of equal priority are tried in list order (dataplane/classify/rule.hpp).
-  add(rule_action::decide);
-  add(rule_action::reply);
+  for (const auto& [cookie, service, stateful] : services) {
+    const auto of_reply =
+        (stateful ? drops_unknown : 0) | (service.on_store_loss == model::fallback::drop ? drops_without_store : 0);
+    const auto priority = std::min<std::uint32_t>(service.priority, UINT16_MAX);
+    auto& its = rules[service.tenant];
+    for (const auto& match : service.matches) {
+      its.push_back({match, begins | priority, cookie, static_cast<std::uint32_t>(rule_action::decide)});
+      if (!match.vlan)
+        its.push_back({match.mirrored(), of_reply | priority, cookie, static_cast<std::uint32_t>(rule_action::reply)});
+    }
+  }
   return rules;
+}
+
+std::vector<rule> rules_by_packet(const std::vector<rule>& rules) {
+  std::vector<rule> out;
+  for (const auto& each : rules) {
+    auto wide = each;
+    wide.match.dscp.reset();
+    wide.match.icmp_type.reset();
+    wide.match.tcp_flags_value = wide.match.tcp_flags_mask = 0;
+    if (wide != each && each.action == static_cast<std::uint32_t>(rule_action::decide))
+      out.push_back(wide);
+  }
+  return out;
 }
 
 bool arm_ports::admit(model::path_id path) {

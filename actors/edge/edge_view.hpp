@@ -14,18 +14,33 @@
 
 namespace glocal::actors {
 
-/// A service and the cookie of its rules. Their action is dataplane::rule_action.
-struct service_rules {
+/// A service as an edge has it.
+struct service_binding {
+  /// Of the service's rules; names the service in packet-ins and flow_removed.
   std::uint64_t cookie = 0;
   model::service service;
+  /// A reply that nobody knows is dropped when a class of the chain keeps state, and passed otherwise.
+  bool stateful = true;
+
+  bool operator==(const service_binding&) const = default;
 };
 
-/// Every match of every service and, after all of them at equal priority, its mirror marked *reply*: a packet that
-/// begins a flow of one service may look like a reply of another, and then the beginning wins. A match of a VLAN has no
-/// mirror: replies come by another link, and nothing in them says in which VLAN their flow began.
+/// Every match of every service, and its mirror marked *reply*; their action is dataplane::rule_action. A mirror only
+/// says what a packet looks like, which its sender chooses. So whatever their services' priorities, it wins neither
+/// against a match nor against a mirror that would let less pass: nobody gets around a firewall by a source port. A
+/// match of a VLAN has no mirror: replies come by another link, and nothing in them says in which VLAN their flow
+/// began.
 /// @return by tenant, of those that have a service.
 [[nodiscard]] std::map<model::tenant_id, std::vector<dataplane::rule>>
-compile_rules(const std::vector<service_rules>& services);
+compile_rules(const std::vector<service_binding>& services);
+
+/// Of the service that one of these rules is of.
+[[nodiscard]] constexpr std::uint16_t service_priority(std::uint32_t of_rule) noexcept {
+  return static_cast<std::uint16_t>(of_rule);
+}
+
+/// Of a tenant's rules, those for set_classifier::tenant_rules::by_packet.
+[[nodiscard]] std::vector<dataplane::rule> rules_by_packet(const std::vector<dataplane::rule>& rules);
 
 /// An attachment as the compiler needs it.
 struct attachment_view {

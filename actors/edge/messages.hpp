@@ -2,6 +2,7 @@
 // What the actors of one edge say to each other, and how they are named. Local to the process: nothing here crosses a
 // node. Actors find each other by name in the node's directory at each send, so a restarted one is found again.
 
+#include "actors/edge/edge_view.hpp"
 #include "actors/edge/trace_book.hpp"
 #include "actors/model/model.hpp"
 #include "dataplane/switch/probe_frame.hpp"
@@ -73,15 +74,6 @@ struct program_flows {
 };
 
 /// Edge controller → switch agent: the services of this edge, complete.
-struct service_binding {
-  /// Of the service's rules; names the service in packet-ins and flow_removed.
-  std::uint64_t cookie = 0;
-  model::service service;
-  /// A reply that nobody knows is dropped when a class of the chain keeps state, and passed otherwise.
-  bool stateful = true;
-
-  bool operator==(const service_binding&) const = default;
-};
 struct bind_services {
   std::vector<service_binding> services;
 };

@@ -240,9 +240,7 @@ void switch_agent::look_up_flows(std::vector<packet_in> packets) {
     for (std::size_t i = 0; i < packets.size(); ++i) {
       const auto& packet = packets[i];
       if (!results) {
-        const dataplane::refuse order{packet.hold, refuse::verdict::drop, drop_reason::store_unavailable};
-        note_answer(order);
-        submit(order);
+        refuse_unknown(packet, drop_reason::store_unavailable);
         continue;
       }
       const auto& found = (*results)[i].found;
@@ -255,7 +253,8 @@ void switch_agent::look_up_flows(std::vector<packet_in> packets) {
                                                {"decided_by", record->initiator}}
                     : std::vector<trace_field>{{"in_store", false}});
       if (!record) {
-        refuse_unknown(packet);
+        refuse_unknown(packet, packet.reason == packet_in_reason::reply_rule ? drop_reason::reply_unknown_flow
+                                                                             : drop_reason::vnf_unknown_flow);
         continue;
       }
       ++tally_.flows_found;
@@ -269,13 +268,12 @@ void switch_agent::look_up_flows(std::vector<packet_in> packets) {
   });
 }
 
-void switch_agent::refuse_unknown(const packet_in& packet) {
-  refuse order{packet.hold, refuse::verdict::drop, drop_reason::vnf_unknown_flow};
-  if (packet.reason == packet_in_reason::reply_rule) {
-    const auto* binding = binding_of(packet.rule_cookie);
-    const bool pass = binding != nullptr && !binding->stateful;
-    order = {packet.hold, pass ? refuse::verdict::pass : refuse::verdict::drop, drop_reason::reply_unknown_flow};
-  }
+void switch_agent::refuse_unknown(const packet_in& packet, drop_reason why) {
+  const auto* binding = packet.reason == packet_in_reason::reply_rule ? binding_of(packet.rule_cookie) : nullptr;
+  const bool passes = binding != nullptr &&
+                      (why == drop_reason::store_unavailable ? binding->service.on_store_loss == model::fallback::pass
+                                                             : !binding->stateful);
+  const refuse order{packet.hold, passes ? refuse::verdict::pass : refuse::verdict::drop, why};
   note_answer(order);
   submit(order);
 }
@@ -302,12 +300,8 @@ void switch_agent::watch_global_state() {
 void switch_agent::bind(const bind_services& bindings) {
   bindings_ = bindings.services;
   names_.services = bindings_;
-  std::vector<service_rules> services;
-  services.reserve(bindings_.size());
-  for (const auto& binding : bindings_)
-    services.push_back({binding.cookie, binding.service});
   set_classifier order{build_switch_rules({}).value()};
-  for (const auto& [tenant, compiled] : compile_rules(services)) {
+  for (const auto& [tenant, compiled] : compile_rules(bindings_)) {
     // No such service is accepted, but the catalogue may be older than the key.
     if (settings_.projection == flow_projection::three_tuple &&
         std::ranges::any_of(compiled, &rule_match::is_finer_than_three_tuple, &rule::match)) {
@@ -316,10 +310,12 @@ void switch_agent::bind(const bind_services& bindings) {
       spdlog::error("the services' rules were refused: {}", why);
       return note_error(why);
     }
-    auto rules = build_switch_rules(compiled);
-    if (!rules)
-      return note_error("the services' rules were refused: " + std::string{to_string(rules.error().what)});
-    order.by_tenant.push_back({tenant, std::move(*rules)});
+    const auto wide = rules_by_packet(compiled);
+    auto rules = build_switch_rules(compiled), by_packet = build_switch_rules(wide);
+    if (!rules || !by_packet)
+      return note_error("the services' rules were refused: " +
+                        std::string{to_string((rules ? by_packet : rules).error().what)});
+    order.by_tenant.push_back({tenant, std::move(*rules), wide.empty() ? nullptr : std::move(*by_packet)});
   }
   submit(std::move(order));
 }

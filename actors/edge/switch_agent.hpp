@@ -110,7 +110,7 @@ private:
   /// Lets go what waits for EIDs that have a place by now.
   void release_found();
   void give_up(const eid_absent& eids);
-  void refuse_unknown(const dataplane::packet_in& packet);
+  void refuse_unknown(const dataplane::packet_in& packet, dataplane::drop_reason why);
 
   // Paths: from an id to a program in the switch.
   [[nodiscard]] path_wait* wait_for_path(model::path_id id);

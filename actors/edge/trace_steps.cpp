@@ -149,7 +149,7 @@ private:
 void writer::rule() {
   const auto action = static_cast<rule_action>(record_.detail);
   add("action", std::string{name_of(action)});
-  number("priority", record_.priority);
+  number("priority", service_priority(record_.priority));
   for (const auto& [cookie, service, stateful] : names_.services) {
     if (cookie != record_.value)
       continue;

@@ -449,9 +449,14 @@ std::optional<rule_outcome> edge_switch::classify(const arrival& in, classifier_
   return answer.matched != no_rule ? std::optional{rules->outcome(answer.matched)} : std::nullopt;
 }
 
-const classifier* edge_switch::rules_of(std::uint32_t tenant) const noexcept {
+const set_classifier::tenant_rules* edge_switch::own_rules_of(std::uint32_t tenant) const noexcept {
   const auto own = std::ranges::lower_bound(tenant_rules_, tenant, {}, &set_classifier::tenant_rules::tenant);
-  return (own != tenant_rules_.end() && own->tenant == tenant ? own->rules : rules_).get();
+  return own != tenant_rules_.end() && own->tenant == tenant ? &*own : nullptr;
+}
+
+const classifier* edge_switch::rules_of(std::uint32_t tenant) const noexcept {
+  const auto* own = own_rules_of(tenant);
+  return (own != nullptr ? own->rules : rules_).get();
 }
 
 void edge_switch::miss_on_attachment(arrival& in, classifier_answer answer) noexcept {
@@ -473,7 +478,9 @@ void edge_switch::miss_on_attachment(arrival& in, classifier_answer answer) noex
   switch (static_cast<rule_action>(matched->action)) {
   case rule_action::drop: return drop(in.frame, drop_reason::policy_drop);
   case rule_action::pass: return pass(in);
-  case rule_action::reply: return ask_agent(in, packet_in_reason::reply_rule, matched->cookie);
+  case rule_action::reply:
+    return is_of_passed_connection(in) ? install_by_eid(in)
+                                       : ask_agent(in, packet_in_reason::reply_rule, matched->cookie);
   case rule_action::decide: break;
   }
   ask_agent(in, packet_in_reason::rule, matched->cookie);

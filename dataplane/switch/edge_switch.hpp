@@ -151,6 +151,7 @@ private:
   [[nodiscard]] flow_key key_of(const arrival& in) const noexcept { return {in.where, flow_of(in)}; }
   /// Null before the first set_classifier. Cost: O(log tenants).
   [[nodiscard]] const classifier* rules_of(std::uint32_t tenant) const noexcept;
+  [[nodiscard]] const set_classifier::tenant_rules* own_rules_of(std::uint32_t tenant) const noexcept;
   void note_rules_of(port_id port) noexcept;
   [[nodiscard]] bool awaits_rules() const noexcept { return config_.awaits_rules && rules_ == nullptr; }
 
@@ -275,7 +276,9 @@ private:
                              std::optional<place> is_entered = std::nullopt) noexcept;
   [[nodiscard]] bool may_begin_flow(bool of_modest = false) noexcept;
   void pass(arrival& in) noexcept;
-  void install_by_eid(arrival& in) noexcept;
+  [[nodiscard]] bool is_judged_by_packet(const arrival& in) const noexcept;
+  [[nodiscard]] bool is_of_passed_connection(const arrival& in) const noexcept;
+  void install_by_eid(arrival& in, bool whatever_follows = false) noexcept;
   void ask_agent(arrival& in, packet_in_reason reason, std::uint64_t rule_cookie) noexcept;
   void ask_agent_for_path(arrival& in, std::uint32_t path) noexcept;
   [[nodiscard]] bool raise(std::uint32_t hold, arrival& in, std::uint64_t rule_cookie) noexcept;

@@ -190,7 +190,8 @@ void edge_switch::execute(refuse& order) noexcept {
   if (hold == none)
     return; // timed out or answered before
   const auto index = holds_.subject(hold).index;
-  const bool is_path = holds_.subject(hold).reason == packet_in_reason::path_miss;
+  const auto asked = holds_.subject(hold).reason;
+  const bool is_path = asked == packet_in_reason::path_miss;
   if (order.answer == refuse::verdict::drop) {
     if (is_path) {
       paths_[index].what = path_table::state::refused;
@@ -214,7 +215,7 @@ void edge_switch::execute(refuse& order) noexcept {
     if (order.answer == refuse::verdict::again)
       miss(*in);
     else
-      install_by_eid(*in);
+      install_by_eid(*in, asked == packet_in_reason::rule);
   }
   close_hold(hold);
 }

@@ -188,8 +188,25 @@ void edge_switch::pass(arrival& in) noexcept {
   route_by_eid(in, eids_->lookup(tenant, in.parsed.tuple.destination), {.instance_id = tenant});
 }
 
+/// Whether a rule may take a later packet of this flow, although none took this one.
+bool edge_switch::is_judged_by_packet(const arrival& in) const noexcept {
+  const auto* own = in.where.is_plain_overlay() ? nullptr : own_rules_of(in.where.tenant());
+  return own != nullptr && own->by_packet != nullptr &&
+         own->by_packet->find(make_packet_fields(in.parsed, in.where.port()));
+}
+
+/// Whether this edge or another one has let the connection go past all services, as one does that has lost the store.
+/// Nothing is published of it, and its replies have to pass as well.
+bool edge_switch::is_of_passed_connection(const arrival& in) const noexcept {
+  const auto index = flows_.find_connection(in.where.tenant(), flow_of(in));
+  return index != none && flows_[index].what == flow::kind::by_eid &&
+         (flows_[index].rules_generation == rules_generation_ ||
+          !may_begin_connection(in.parsed.tuple.protocol, in.parsed.tcp_flags));
+}
+
 /// An entry of its own, and on by destination EID. A full table costs it only the entry.
-void edge_switch::install_by_eid(arrival& in) noexcept {
+/// @param whatever_follows the flow was asked about and may pass: no later packet of it is to be classified.
+void edge_switch::install_by_eid(arrival& in, bool whatever_follows) noexcept {
   const auto tenant = in.where.tenant();
   const auto tuple = flow_of(in);
   const auto* route = eids_->lookup(tenant, tuple.destination);
@@ -215,9 +232,11 @@ void edge_switch::install_by_eid(arrival& in) noexcept {
   if (index != none && flows_[index].what == flow::kind::by_eid) {
     const auto way = flows_.about(index).forward == tuple ? direction::forward : direction::reverse;
     touch(index, in, way);
-    (void)flows_.add_entry(index, in.where, {way, 0});
-    if (in.frame.is_traced()) [[unlikely]]
-      tracer_.installed(in.frame, entry_kind::by_eid);
+    if (whatever_follows || !is_judged_by_packet(in)) {
+      (void)flows_.add_entry(index, in.where, {way, 0});
+      if (in.frame.is_traced()) [[unlikely]]
+        tracer_.installed(in.frame, entry_kind::by_eid);
+    }
   }
   route_by_eid(in, route, {.instance_id = tenant});
 }
@@ -259,7 +278,8 @@ void edge_switch::evict_for(std::size_t flows, std::size_t entries, std::uint32_
   }
 }
 
-/// Programs the flow this packet is of, if it is one the flow file knew. True when its entries are there now.
+/// Programs the flow this packet is of, if it is one the flow file knew. True when its entries, if it has any, are
+/// there now.
 bool edge_switch::revive(const arrival& in) noexcept {
   const auto index = flows_.find_connection(in.where.tenant(), flow_of(in));
   if (index == none || !flows_.about(index).is_restored ||
@@ -276,7 +296,7 @@ bool edge_switch::revive(const arrival& in) noexcept {
     flow.rules_generation = rules_generation_;
     set_routes(flow, routes_of(tenant, forward));
     const auto way = forward == flow_of(in) ? direction::forward : direction::reverse;
-    if (!flows_.add_entry(index, in.where, {way, 0}))
+    if (!is_judged_by_packet(in) && !flows_.add_entry(index, in.where, {way, 0}))
       return false;
   } else {
     program_again(index);

@@ -127,7 +127,11 @@ drop_verdict edge_switch::probe_miss(const arrival& in, const port_config& port)
   switch (static_cast<rule_action>(matched->action)) {
   case rule_action::drop: return drop_reason::policy_drop;
   case rule_action::pass: return probe_route(in, plain);
-  case rule_action::reply: tracer_.asked(in.frame, packet_in_reason::reply_rule, no_hold); return {};
+  case rule_action::reply:
+    if (is_of_passed_connection(in))
+      return probe_route(in, plain);
+    tracer_.asked(in.frame, packet_in_reason::reply_rule, no_hold);
+    return {};
   case rule_action::decide: break;
   }
   tracer_.asked(in.frame, packet_in_reason::rule, no_hold);

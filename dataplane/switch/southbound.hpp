@@ -44,7 +44,7 @@ struct counters;
 enum class rule_action : std::uint32_t {
   /// Raise packet_in_reason::rule.
   decide,
-  /// A mirrored rule: raise packet_in_reason::reply_rule.
+  /// A mirrored rule: raise packet_in_reason::reply_rule, unless the connection is known to be of no service.
   reply,
   /// Drop as policy_drop.
   drop,
@@ -85,6 +85,9 @@ struct set_classifier {
   struct tenant_rules {
     std::uint32_t tenant = 0;
     classifier_ptr rules;
+    /// Matches the flows of which `rules` may take one packet and not another, by what is in no key: DSCP, ICMP type.
+    /// They get no entry while they pass, or the first packet would speak for all others. Null: there are none.
+    classifier_ptr by_packet{};
   };
   /// For the packets of all tenants but those of `by_tenant`.
   classifier_ptr rules;

@@ -218,3 +218,13 @@ TEST_CASE("a flow file that can't be had is said and costs nothing else") {
   edge it{config};
   CHECK(it.bench::edge.cold() == cold_start::unusable);
 }
+
+TEST_CASE("a restart gives no entry to a flow whose packets are judged one by one") {
+  warm_edge node;
+  node.start().receive(host, query().build());
+  auto& after = node.start();
+  after.order(marked_udp_service());
+  after.receive(host, query().dscp(46).build());
+  CHECK(after.sent().empty());
+  CHECK(after.packet_ins().size() == 1);
+}

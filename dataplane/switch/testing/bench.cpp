@@ -198,4 +198,12 @@ classifier_ptr http_service(std::uint64_t cookie) {
   return linear_classifier_of({wanted, mirror});
 }
 
+set_classifier marked_udp_service() {
+  rule any_udp;
+  any_udp.match.protocol = ip_protocol::udp;
+  auto marked = any_udp;
+  marked.match.dscp = 46;
+  return {linear_classifier_of({}), {{0, linear_classifier_of({marked}), linear_classifier_of({any_udp})}}};
+}
+
 } // namespace glocal::dataplane::testing

@@ -100,5 +100,7 @@ void introduce(bench& at, port_id port, std::string_view address, std::string_vi
 [[nodiscard]] classifier_ptr linear_classifier_of(std::vector<rule> rules);
 /// One rule for TCP to port 80 that wants a decision, and its mirror.
 [[nodiscard]] classifier_ptr http_service(std::uint64_t cookie = 7);
+/// One rule of tenant 0 for UDP with DSCP 46 that wants a decision.
+[[nodiscard]] set_classifier marked_udp_service();
 
 } // namespace glocal::dataplane::testing

@@ -1,0 +1,153 @@
+"""Packets of a subscriber who would like to get around a service, and of the Internet: which cross its function, pass it, or are dropped."""
+
+import pathlib
+import socket
+import struct
+import sys
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts" / "demo.d"))
+
+from figure3 import CLUSTER, CONFIG, EDGES, GOOD, MALICIOUS  # noqa: E402
+from lab import await_edges, edited, eventually, glocal, in_host, run_scenario, start_in_host, status_by_node  # noqa: E402
+
+HOME, HOME6, SITE6 = "10.1.0.7", "2001:db8:1::7", "2001:db8:9::9"
+ICMP, TCP, UDP, FRAGMENT, GRE, ESP, AH, ICMP6, OPTIONS, SCTP = 1, 6, 17, 44, 47, 50, 51, 58, 60, 132
+SERVICES = """services:
+  - name: web
+    priority: 200
+    chain: [tcp-optimiser]
+    match:
+      - {protocol: tcp, destination_ports: 80}
+      - {protocol: sctp, destination_ports: 3868}
+      - {protocol: udp, source_ports: 5060-5061}
+      - {protocol: 47}
+      - {protocol: icmp, icmp_type: 8}
+      - {protocol: icmp, icmp_type: 17}
+      - {protocol: icmp6, icmp_type: 128}
+      - {protocol: udp, dscp: 46}
+  - name: guard
+    chain: [firewall, tcp-optimiser]
+    match: [{protocol: tcp, source: 10.1.0.0/24, source_ports: 22}, {protocol: tcp, source: 10.1.0.0/24, destination_ports: 25}]
+"""
+MARK = b"\xa5" * 8  # becomes the number of a row
+SEND = """
+import socket, sys
+for packet in map(bytes.fromhex, sys.argv[1:]):
+    family, to = (socket.AF_INET, packet[16:20]) if packet[0] >> 4 == 4 else (socket.AF_INET6, packet[24:40])
+    socket.socket(family, socket.SOCK_RAW, socket.IPPROTO_RAW).sendto(packet, (socket.inet_ntop(family, to), 0))
+"""
+# Writes a file for each row that arrives. The function sets the TTL to 200.
+LISTEN = """
+import pathlib, re, socket, sys
+link = socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM, socket.htons(3))
+print(flush=True)
+while True:
+    packet, (_, _, kind, *_) = link.recvfrom(2000)
+    if kind != socket.PACKET_OUTGOING and (row := re.search(b"row[0-9]{5}", packet)):
+        ttl = packet[8 if packet[0] >> 4 == 4 else 7]
+        pathlib.Path(sys.argv[1], row[0].decode() + ("-chain" if ttl > 100 else "-pass")).touch()
+"""
+
+
+def ip(protocol, body, dscp=0, fragment=0, source=HOME, destination=GOOD):
+    """The kernel fills in length and checksum."""
+    return struct.pack("!BBHHHBBH4s4s", 0x45, dscp << 2, 0, 7, fragment, 64, protocol, 0, socket.inet_aton(source), socket.inet_aton(destination)) + body
+
+
+def ip6(protocol, body, dscp=0):
+    addresses = b"".join(socket.inet_pton(socket.AF_INET6, each) for each in (HOME6, SITE6))
+    return struct.pack("!IHBB", 6 << 28 | dscp << 22, len(body), protocol, 64) + addresses + body
+
+
+def tcp(source, destination, flags=2):
+    return struct.pack("!HHIIBBHHH", source, destination, 1, 0, 0x50, flags, 1000, 0, 0) + MARK
+
+
+def udp(source, destination):
+    return struct.pack("!HHHH", source, destination, 8 + len(MARK), 1) + MARK
+
+
+def sctp(source, destination):
+    return struct.pack("!HHII", source, destination, 0, 0) + MARK
+
+
+def icmp(kind, identifier=0):
+    return struct.pack("!BBHHH", kind, 0, 0, identifier, 1) + MARK
+
+
+def options(following):
+    return bytes([following, 0, 1, 4, 0, 0, 0, 0])
+
+
+# In this order; what is neither "chain" nor "pass" is the reason of a drop.
+ROWS = [
+    ("TCP to the service's port", "chain", ip(TCP, tcp(1, 80))),
+    ("to another port", "pass", ip(TCP, tcp(1, 81))),
+    ("without a SYN", "chain", ip(TCP, tcp(2, 80, flags=16))),
+    ("SCTP by its port", "chain", ip(SCTP, sctp(1, 3868))),
+    ("to another port", "pass", ip(SCTP, sctp(1, 3869))),
+    ("UDP by its source port", "chain", ip6(UDP, udp(5061, 1))),
+    ("from another port", "pass", ip6(UDP, udp(5062, 1))),
+    ("a protocol by its number", "chain", ip(GRE, bytes(4) + MARK)),
+    ("another protocol", "pass", ip(ESP, bytes(8) + MARK)),
+    ("behind extension headers", "chain", ip6(OPTIONS, options(AH) + bytes([TCP, 1]) + bytes(10) + tcp(3, 80))),
+    ("as a fragment that is whole", "chain", ip6(FRAGMENT, bytes([TCP]) + bytes(7) + tcp(4, 80))),
+    ("behind very many headers", "bad_ip_extension", ip6(OPTIONS, options(OPTIONS) * 20 + options(TCP) + tcp(5, 80))),
+    ("with half a TCP header in the first fragment", "truncated_l4", ip(TCP, tcp(6, 80)[:8], fragment=0x2000)),
+    ("from another's address", "spoofed_source", ip(TCP, tcp(7, 80), source="10.9.0.1")),
+    ("in an overlay packet of its own", "not_underlay_port", ip(UDP, udp(4341, 4341), destination="172.16.4.2")),
+    ("UDP without the service's DSCP", "pass", ip(UDP, udp(9, 9))),
+    ("and then with it", "chain", ip(UDP, udp(9, 9), dscp=46)),
+    ("of IPv6 without", "pass", ip6(UDP, udp(9, 9))),
+    ("and then with it", "chain", ip6(UDP, udp(9, 9), dscp=46)),
+    ("ICMP of another type", "pass", ip(ICMP, icmp(15))),
+    ("and then of the service's", "chain", ip(ICMP, icmp(17))),
+    ("an echo reply", "pass", ip6(ICMP6, icmp(129, 5))),
+    ("and then a request of its identifier", "chain", ip6(ICMP6, icmp(128, 5))),
+    ("what looks like a reply of a service without state", "pass", ip(TCP, tcp(80, 9))),
+    ("unless it begins a flow of a lower one", "chain", ip(TCP, tcp(80, 25))),
+    ("or looks like a reply of one with state, too", "reply_unknown_flow", ip(TCP, tcp(80, 22), source=GOOD, destination=HOME)),
+]
+
+
+def config(directory):
+    text = edited(CONFIG.read_text(), [
+        ("gateway: 10.1.0.1/24", 'gateway: [10.1.0.1/24, "2001:db8:1::1/64"]'),
+        ("prefixes: [10.1.0.0/24]", 'prefixes: [10.1.0.0/24, "2001:db8:1::/64"]'),
+        (f"[{HOME}/24]", f'[{HOME}/24, "{HOME6}/64"]'),
+        ("gateway: 203.0.113.1/24", 'gateway: [203.0.113.1/24, "2001:db8:9::1/64"]'),
+        ("[0.0.0.0/0]", '[0.0.0.0/0, "::/0"]'),
+        (f"{MALICIOUS}/24", f'"{SITE6}/64"'),
+        ('ct state new iifname "in" accept', 'iifname "in" accept'),
+        ("tcp flags syn tcp option maxseg size set 1360 counter", "ip ttl set 200\n            ip6 hoplimit set 200"),
+    ])
+    file = directory / "matches.yaml"
+    file.write_text(text[:text.index("services:\n")] + SERVICES)
+    return file
+
+
+def drops(reason):
+    return sum(node["edge"]["drops"].get(reason, 0) for node in status_by_node().values() if "edge" in node)
+
+
+def run(report, directory):
+    glocal("up", config(directory))
+    for service in ("web", "guard"):
+        await_edges(EDGES, service)
+    for host in ("subscriber", "web"):  # they end with the cluster
+        start_in_host(host, "/usr/bin/python3", "-c", LISTEN, directory).stdout.readline()
+    for number, (description, expected, packet) in enumerate(ROWS):
+        row, before = f"row{number:05}", drops(expected)
+
+        def outcome():
+            arrived = [file.name.partition("-")[2] for file in directory.glob(f"{row}-*")]
+            return arrived[0] if arrived else drops(expected) > before and expected
+
+        sender = "web" if packet[12:16] == socket.inet_aton(GOOD) else "subscriber"
+        in_host(sender, "/usr/bin/python3", "-c", SEND, packet.replace(MARK, row.encode()).hex())
+        found = eventually(outcome, f"{description}: {expected}")
+        report.check(found == expected, f"{description}: {expected}", found)
+
+
+if __name__ == "__main__":
+    sys.exit(run_scenario(run, CLUSTER))
