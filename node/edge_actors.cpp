@@ -103,8 +103,7 @@ std::vector<runtime::child_spec> edge_children(edge_surroundings in) {
           settings.further_rlocs[edge->name].push_back(other.rloc.address);
       return parent.spawn<actors::link_prober>(settings, here->fast_path.statistics(), here->client(), here->directory);
     });
-  const auto hosted = std::make_shared<actors::hosted_instances>();
-  add(actors::edge_names::vnf_host(name), [here, hosted](caf::local_actor& parent, caf::actor supervisor) {
+  add(actors::edge_names::vnf_host(name), [here](caf::local_actor& parent, caf::actor supervisor) {
     actors::vnf_host_settings settings;
     settings.node = here->self.name;
     settings.rloc = here->self.underlay->rloc.address;
@@ -113,7 +112,7 @@ std::vector<runtime::child_spec> edge_children(edge_surroundings in) {
     settings.detached_driver = here->detached_driver;
     settings.checks_functions = here->checks_functions;
     return parent.spawn<actors::vnf_host>(settings, here->driver, here->fast_path.statistics(), std::move(supervisor),
-                                          here->client(), here->directory, hosted);
+                                          here->client(), here->directory, here->hosted);
   });
   return children;
 }

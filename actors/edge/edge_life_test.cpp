@@ -138,7 +138,7 @@ TEST_CASE("instances keep their ports when who hosts them is restarted, and a ne
   std::vector<dataplane::port_id> opened;
   for (const auto& added : w.fast_path.all<dataplane::add_port>())
     opened.push_back(added.port->id);
-  CHECK(opened == std::vector<dataplane::port_id>{6, 7});
+  CHECK(opened == std::vector<dataplane::port_id>{2, 3, 4, 5, 6, 7});
   SECTION("also when the switch agent is restarted after it") {
     w.fast_path.orders.clear();
     caf::anon_send(w.host, agent_started{});

@@ -68,9 +68,55 @@ TEST_CASE("a killed switch agent comes back, learns what it had, and decides and
   caf::anon_send_exit(w.e1.directory->find(edge_names::switch_agent("e1")), caf::exit_reason::kill);
   w.pass(1s);
   CHECK_FALSE(w.fast_path.all<dataplane::set_classifier>().empty());
+  CHECK(w.fast_path.all<dataplane::list_paths>().size() == 1);
   w.fast_path.orders.clear();
   const auto packet = w.raise(connection);
   REQUIRE(w.fast_path.all<dataplane::set_path>().size() == 1);
   REQUIRE(w.fast_path.all<dataplane::install_flow>().size() == 1);
   CHECK(w.fast_path.all<dataplane::install_flow>()[0].hold == packet.hold);
+}
+
+TEST_CASE("a path does not lead to the ports of a function that has gone, and waits until it is made anew") {
+  world w;
+  w.put(store::table::instances, "fw-1", model::encode(model::vnf_instance{"fw-1", "firewall", "e1", rloc_of_e1}));
+  w.put(store::table::paths, model::keys::path(0x500), model::encode(model::service_path{0x500, "web", {"fw-1"}}));
+  const auto agent = w.e1.directory->find(edge_names::switch_agent("e1"));
+  const auto open = [&](const std::string& name, dataplane::port_id in, dataplane::port_id out) {
+    open_instance order{name, {}, {}};
+    order.in.id = in, order.out.id = out;
+    caf::anon_send(agent, order);
+    w.pass(10ms);
+  };
+  dataplane::packet_in miss;
+  miss.reason = dataplane::packet_in_reason::path_miss;
+  miss.spi = 0x500;
+  miss.hold = 1;
+  open("fw-1", 4, 5);
+  w.tell(miss);
+  REQUIRE(w.fast_path.all<dataplane::set_path>().size() == 1);
+
+  caf::anon_send(agent, close_instance{"fw-1"});
+  open("optimiser-1", 4, 5);
+  CHECK(w.fast_path.all<dataplane::remove_path>().size() == 1);
+  w.tell(miss);
+  CHECK(w.fast_path.all<dataplane::set_path>().size() == 1);
+  open("fw-1", 6, 7);
+  CHECK(w.fast_path.all<dataplane::set_path>().back().path.hops.at(0).in_arm == 6);
+}
+
+TEST_CASE("a path that the switch has from before follows its instances, also when the store was away at the start") {
+  world w;
+  w.publish_service();
+  w.put(store::table::paths, model::keys::path(0x500), model::encode(model::service_path{0x500, "web", {"fw-1"}}));
+  w.simulation.network().partition({{"e1"}, {"s1"}});
+  caf::anon_send_exit(w.e1.directory->find(edge_names::switch_agent("e1")), caf::exit_reason::kill);
+  w.pass(1s);
+  dataplane::packet_in told;
+  told.reason = dataplane::packet_in_reason::path_miss;
+  told.spi = 0x500;
+  w.tell(told);
+  w.pass(10s);
+  w.simulation.network().heal();
+  w.pass(10s);
+  CHECK(w.fast_path.all<dataplane::set_path>().size() == 1);
 }

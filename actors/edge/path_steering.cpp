@@ -116,12 +116,21 @@ bool path_steering::is_stateful(const std::string& vnf_class) const {
 }
 
 const std::string* path_steering::class_at(const model::service_path& path, std::size_t position) const {
+  // The service may have been changed under the path: its instances say what they are.
+  const auto class_of = [&](std::size_t i) {
+    const auto instance = instances_.find(path.instances[i]);
+    return instance == instances_.end() ? nullptr : &instance->second.vnf_class;
+  };
+  if (const auto* own = class_of(position))
+    return own;
   const auto known = services_.find(path.service);
-  if (known != services_.end() && known->second.chain.size() == path.instances.size())
-    return &known->second.chain[position];
-  // The service was changed under the path: its instances still say what they are.
-  const auto instance = instances_.find(path.instances[position]);
-  return instance == instances_.end() ? nullptr : &instance->second.vnf_class;
+  if (known == services_.end() || known->second.chain.size() != path.instances.size())
+    return nullptr;
+  const auto& chain = known->second.chain;
+  for (std::size_t i = 0; i < chain.size(); ++i)
+    if (const auto* other = class_of(i); other != nullptr && *other != chain[i])
+      return nullptr;
+  return &chain[position];
 }
 
 std::vector<path_steering::change> path_steering::repairs(std::optional<model::path_id> only) {
@@ -274,6 +283,8 @@ std::set<std::string> path_steering::classes() const {
   std::set<std::string> out;
   for (const auto& [name, service] : services_)
     out.insert(service.chain.begin(), service.chain.end());
+  for (const auto& [name, vnf_class] : classes_)
+    out.insert(name);
   return out;
 }
 

@@ -66,7 +66,7 @@ public:
   [[nodiscard]] std::vector<change> balance(const std::string& vnf_class,
                                             const std::function<double(model::path_id)>& load_on);
 
-  /// Classes whose digests are needed: those of the paths known.
+  /// Classes whose digests are needed: also those that no service has any more, as paths may still cross them.
   [[nodiscard]] std::set<std::string> classes() const;
   [[nodiscard]] std::size_t paths() const noexcept { return paths_.size(); }
   /// Whether repairs() may have something to say of it.
@@ -80,7 +80,8 @@ private:
 
   [[nodiscard]] bool is_lost(const std::string& instance, model::path_id on) const;
   [[nodiscard]] bool is_here(const std::string& instance) const;
-  /// The class at a position of a path; nullptr when its service is not known (any more).
+  /// The class at a position of a path; nullptr when it is gone past, and the path is not of its service as that is
+  /// now.
   [[nodiscard]] const std::string* class_at(const model::service_path& path, std::size_t position) const;
   [[nodiscard]] std::optional<change> repaired(const known_path& known);
   [[nodiscard]] std::optional<std::string> replacement(const std::string& vnf_class, const known_path& known);

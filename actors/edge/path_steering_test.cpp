@@ -280,3 +280,28 @@ TEST_CASE("several hot instances that act at once on the same state do not herd 
     CHECK(flows / mean < 1.15);
   }
 }
+
+TEST_CASE("a path keeps its classes when its service gets others") {
+  world w{model::fallback::pass};
+  model::service web;
+  web.name = "web";
+  web.chain = {"opt", "fw"};
+  w.it.update("web", std::optional{web});
+
+  SECTION("an instance that is down gives way to one of its own class") {
+    w.path(2, {"fw-1", "opt-1"});
+    w.it.turned(world::instance("fw-1"), false);
+    const auto changes = w.it.repairs();
+    REQUIRE(changes.size() == 1);
+    CHECK(changes[0].path.instances == instances{"fw-2", "opt-1"});
+  }
+  SECTION("nothing takes the place of one that was gone past") {
+    w.path(2, {std::string{model::bypassed}, "opt-2"});
+    w.digest("opt", {{"opt-1", 10}});
+    CHECK(w.it.repairs().empty());
+  }
+  SECTION("and a class that no service has is still looked after") {
+    w.it.update("web", std::optional<model::service>{});
+    CHECK(w.it.classes().contains("fw"));
+  }
+}

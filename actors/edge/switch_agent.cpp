@@ -64,6 +64,7 @@ caf::behavior switch_agent::make_behavior() {
   keep_ports_open();
   trust_edges();
   refresh_routes();
+  submit(list_paths{}); // of a former agent: they would follow their instances no more
   watch_global_state();
   for (const auto& name : {edge_names::controller(settings_.node), edge_names::vnf_host(settings_.node),
                            edge_names::link_prober(settings_.node)})
@@ -393,6 +394,14 @@ void switch_agent::close(const close_instance& instance) {
     return;
   all_paths_stale_ = true;
   refresh(); // paths go round the ports before those go
+  // Those that can't must not lead there any more: the next function, of whatever class, gets the same ports.
+  std::vector<model::path_id> stuck;
+  for (const auto& [id, path] : programmed_)
+    if (std::ranges::find(path.order.path.hops, arms.mapped().in, &path_hop::in_arm) != path.order.path.hops.end())
+      stuck.push_back(id);
+  const auto& counted = southbound_.statistics();
+  for (const auto id : stuck)
+    unprogram(id, counted);
   submit(remove_port{arms.mapped().in});
   submit(remove_port{arms.mapped().out});
 }

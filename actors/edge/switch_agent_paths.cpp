@@ -123,10 +123,12 @@ void switch_agent::give_up(model::path_id id, drop_reason reason) {
     submit(order);
   };
   for (const auto& packet : wait.mapped().misses)
-    if (packet.hold == dataplane::no_hold && reason == drop_reason::unknown_path)
-      submit(dataplane::remove_path{id}); // the switch has it from its flow file, and nobody else any more
-    else
+    if (packet.hold != no_hold)
       refuse_hold(packet.hold);
+    else if (reason == drop_reason::unknown_path)
+      submit(remove_path{id}); // the switch has it from before, and nobody else any more
+    else
+      awaited_[id].misses = {packet}; // it has flows on it and won't ask again: when the watches tell of it
   for (const auto& order : wait.mapped().installs) {
     refuse_hold(order.hold);
     tell_not_begun(order);

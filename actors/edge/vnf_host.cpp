@@ -95,6 +95,10 @@ caf::behavior vnf_host::make_behavior() {
   std::erase_if(hosted_, [](const auto& each) { return !each.second.running; });
   driver_actor_ = settings_.detached_driver ? spawn<driver_runner, caf::detached + caf::linked>(settings_.node, driver_)
                                             : spawn<driver_runner, caf::linked>(settings_.node, driver_);
+  // The whole edge may have been restarted, and the agent have looked for this actor before it was there.
+  open_again();
+  for (const auto& [name, entry] : hosted_)
+    watch_instance(entry);
   for (auto& [instance, vnf_class, arms] : driver_->take_survivors()) {
     spdlog::info("instance {} goes on from before the start", instance.name);
     enter(instance, vnf_class);

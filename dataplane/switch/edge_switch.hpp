@@ -348,6 +348,7 @@ private:
   void execute(refuse& order) noexcept;
   void execute(remove_flow& order) noexcept;
   void execute(list_flows& order) noexcept;
+  void execute(list_paths& order) noexcept;
   void execute(start_trace& order) noexcept;
   void execute(stop_trace& order) noexcept;
   void execute(probe& order) noexcept;

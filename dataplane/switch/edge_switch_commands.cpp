@@ -225,6 +225,13 @@ void edge_switch::execute(list_flows&) noexcept {
   list_some_flows();
 }
 
+void edge_switch::execute(list_paths&) noexcept {
+  untold_paths_.clear();
+  for (std::uint32_t i = 0; i < config_.paths; ++i)
+    if (paths_[i].what == path_table::state::known)
+      untold_paths_.push_back(paths_[i].id);
+}
+
 void edge_switch::execute(start_trace& order) noexcept {
   tracer_.start(order.session);
 }

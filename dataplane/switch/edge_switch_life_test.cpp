@@ -442,3 +442,12 @@ TEST_CASE("owned flows are listed by and by, and leave room for questions") {
         listed.push_back(flow->forward.source_port);
   CHECK(listed == std::vector<std::uint16_t>{4, 3, 1});
 }
+
+TEST_CASE("an agent that takes over is told of the paths there are") {
+  edge it;
+  it.order(set_path{elsewhere()});
+  it.order(list_paths{});
+  const auto told = it.packet_ins();
+  REQUIRE(told.size() == 1);
+  CHECK((told[0].reason == packet_in_reason::path_miss && told[0].spi == path && told[0].hold == no_hold));
+}

@@ -178,6 +178,10 @@ struct remove_flow {
 /// meanwhile begins the list anew.
 struct list_flows {};
 
+/// Has each path told as a path_miss that holds nothing, as after a warm start: for an agent that takes over a running
+/// switch. Cost: one look at each place for a path.
+struct list_paths {};
+
 /// Traces packets from now on, in place of what was traced before. What is seen of them is read by poll_traces().
 struct start_trace {
   trace_session session;
@@ -220,7 +224,7 @@ struct send_check {
 
 using command = std::variant<std::monostate, add_port, remove_port, set_classifier, set_mappings, set_known_rlocs,
                              set_path, remove_path, install_flow, refuse, remove_flow, start_trace, stop_trace, probe,
-                             send_check, set_detours, list_flows>;
+                             send_check, set_detours, list_flows, list_paths>;
 static_assert(sizeof(command) <= 128, "one goes from processor to processor for each new flow");
 
 // --- Events, switch → agent. Plain records.

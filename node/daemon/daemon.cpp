@@ -147,6 +147,7 @@ struct daemon::parts {
   std::shared_ptr<actors::trace_book> traces = std::make_shared<actors::trace_book>();
   std::shared_ptr<actors::path_accounts> accounts = std::make_shared<actors::path_accounts>();
   std::shared_ptr<actors::talkers> talkers = std::make_shared<actors::talkers>();
+  std::shared_ptr<actors::hosted_instances> hosted = std::make_shared<actors::hosted_instances>();
   std::shared_ptr<actors::slot_meters> meters;
   runtime::transport transport;
   std::shared_ptr<const store::hash_ring> ring;
@@ -534,7 +535,8 @@ std::vector<runtime::child_spec> daemon::parts::node_children() {
                                      .directory = directory,
                                      .traces = traces,
                                      .accounts = accounts,
-                                     .talkers = talkers});
+                                     .talkers = talkers,
+                                     .hosted = hosted});
       children.push_back(xtr_child());
       return parent.spawn<runtime::supervisor>("edge/" + self.name, runtime::supervisor_options{}, std::move(children),
                                                directory);

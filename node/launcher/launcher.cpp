@@ -13,6 +13,7 @@
 #include <cstring>
 #include <deque>
 #include <fstream>
+#include <map>
 #include <optional>
 #include <system_error>
 #include <thread>
@@ -274,12 +275,29 @@ private:
     return {};
   }
 
-  bool is_ready(const std::string& node) const {
+  bool is_ready(const std::string& node) {
     const auto answer = ask_node(socket_path(directory_, node), "/api/v1/status", 500ms);
     if (!answer)
       return false;
     const auto status = nlohmann::json::parse(*answer, nullptr, false);
-    return status.is_object() && status.value("ready", nlohmann::json{}) == true;
+    if (!status.is_object())
+      return false;
+    if (const auto mano = status.find("mano");
+        mano != status.end() && mano->is_object() && mano->value("active", nlohmann::json{}) == node)
+      note_problems(mano->value("problems", nlohmann::json::object()));
+    return status.value("ready", nlohmann::json{}) == true;
+  }
+
+  /// An instance that can't be made is tried again and again, and its edge may be ready all the while: only the MANO
+  /// says what everybody waits for. Not at once, as it also fails while that edge is still starting.
+  void note_problems(const nlohmann::json& by_instance) {
+    std::erase_if(problems_, [&](const auto& known) { return !by_instance.contains(known.first); });
+    for (const auto& [name, what] : by_instance.items()) {
+      auto& known = problems_[name];
+      known.what = "instance " + name + " is still " + (what.is_string() ? what.get<std::string>() : what.dump());
+      if (clock::now() - known.since >= 2s && !std::exchange(known.is_told, true))
+        options_.progress(known.what);
+    }
   }
 
   result wait_until_ready() {
@@ -302,10 +320,13 @@ private:
       if (waiting.empty())
         break;
       if (auto stop = stop_early()) {
-        if (stop->what == launch_error::kind::node)
-          for (const auto index : waiting)
-            stop->message += "\n  node " + config_.nodes[index].name + " is not ready; the end of its log:" +
-                             tail(log_path(directory_, config_.nodes[index].name));
+        if (stop->what != launch_error::kind::node)
+          return unexpected{*stop};
+        for (const auto& [name, problem] : problems_)
+          stop->message += "\n  " + problem.what;
+        for (const auto index : waiting)
+          stop->message += "\n  node " + config_.nodes[index].name +
+                           " is not ready; the end of its log:" + tail(log_path(directory_, config_.nodes[index].name));
         return unexpected{*stop};
       }
       std::this_thread::sleep_for(poll_interval);
@@ -321,6 +342,12 @@ private:
   cluster_state state_;
   std::optional<sandbox> place_;
   std::vector<life_line> lines_;
+  struct problem {
+    std::string what;
+    clock::time_point since = clock::now();
+    bool is_told = false;
+  };
+  std::map<std::string, problem> problems_;
 };
 
 unexpected<launch_error> run_directory_error(std::string message) {

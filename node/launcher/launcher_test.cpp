@@ -95,6 +95,7 @@ TEST_CASE("hosts have their addresses and a default route for each IP version th
                                     Catch::Contains("route add default via 10.1.0.1 dev eth0") &&
                                     Catch::Contains("route add default via fd00:1::1 dev eth0") &&
                                     Catch::Contains("net.ipv6.conf.all.disable_ipv6=0"));
+  CHECK_THAT(plan_for("alice"), Catch::Contains("net.ipv6.conf.eth0.accept_dad=0"));
   CHECK_THAT(plan_for("west"), Catch::Contains("net.ipv6.conf.all.disable_ipv6=1"));
 }
 

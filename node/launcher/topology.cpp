@@ -74,9 +74,7 @@ private:
       line(root_, "netns add ", name);
       inside_[name] = "link set lo up\n";
       settings_[name] = {"net.ipv6.conf.all.disable_ipv6=" + std::string{ipv6 ? "0" : "1"},
-                         "net.ipv6.conf.default.disable_ipv6=" + std::string{ipv6 ? "0" : "1"},
-                         // Addresses are ours to check: no second of tentative state.
-                         "net.ipv6.conf.default.accept_dad=0"};
+                         "net.ipv6.conf.default.disable_ipv6=" + std::string{ipv6 ? "0" : "1"}};
     };
     const bool ipv6_underlay = std::any_of(config_.nodes.begin(), config_.nodes.end(), [](const auto& node) {
       return node.underlay && !node.underlay->rloc.address.is_v4();
@@ -112,7 +110,13 @@ private:
     }
   }
 
+  /// Addresses are ours to check: no second in which they are tentative. `default` comes too late for the device.
+  void trust_addresses(const device& of) {
+    settings_[of.network_namespace].push_back("net.ipv6.conf." + of.name + ".accept_dad=0");
+  }
+
   void bring_up(const device& what, const std::string& address) {
+    trust_addresses(what);
     auto& lines = inside_[what.network_namespace];
     line(lines, "addr add ", address, " dev ", what.name);
     line(lines, "link set ", what.name, " up");
@@ -150,6 +154,7 @@ private:
         there{attachment.host->name, "eth0"};
     make_pair(here, there, attachment.mtu);
     make_blind(here);
+    trust_addresses(there);
     auto& lines = inside_[there.network_namespace];
     for (const auto& address : attachment.host->addresses)
       line(lines, "addr add ", to_string(address), " dev eth0");

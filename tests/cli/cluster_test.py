@@ -277,6 +277,12 @@ except TimeoutError: print("nothing")
         self.assertRegex(self.up("--timeout", "3", expect=5).stderr, r"not up after 3.0 s(.|\n)*node dc2 is not ready(.|\n)*stub dc2 starts")
         self.assert_nothing_left()
 
+    def test_an_instance_that_cannot_be_made_is_named_with_its_reason(self):
+        (self.stub_dir / "store1.slow").touch()
+        mano = {"active": "store1", "problems": {"fw-1": "starting: nft: syntax error"}}
+        (self.stub_dir / "store1.json").write_text(json.dumps({"/api/v1/status": {"mano": mano}}))
+        self.assertRegex(self.up("--timeout", "3", expect=5).stderr, r"not up after .*\n  instance fw-1 is still starting: nft: syntax error")
+
     def test_an_interrupted_up_undoes_itself(self):
         (self.stub_dir / "dc2.slow").touch()
         process = self.start_up()

@@ -1,0 +1,262 @@
+#!/usr/bin/python3
+"""A cluster drawn by lot, and one mishap or chore after the other. No packet may ever get past a class of its chain, in either direction; and
+after each step old flows go on and new ones begin.
+
+    tests/system/churn.py --seeds 1..20 --steps 12
+
+A seed says the cluster and the steps, not their timing."""
+
+import argparse
+import json
+import pathlib
+import random
+import subprocess
+import sys
+import time
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts" / "demo.d"))
+
+from lab import GLOCAL, Failure, await_edges, eventually, glocal, glocal_json, in_host, run_scenario, start_in_host, status_by_node  # noqa: E402
+
+CLUSTER = "churn"
+POLICIES = ("least-loaded", "round-robin", "weighted", "consistent", "lowest-latency", "locality", "combined")
+STORES = ("store1", "store2", "store3")
+SERVER = ("10.2.0.7", "2001:db8:2::7")
+
+# Each class sets a bit of the DSCP, so a packet says which it has crossed.
+SOCKETS = """
+import select, socket, sys
+def open_socket(address):
+    v6 = ":" in address
+    made = socket.socket(socket.AF_INET6 if v6 else socket.AF_INET, socket.SOCK_DGRAM)
+    made.setsockopt(*((socket.IPPROTO_IPV6, socket.IPV6_RECVTCLASS) if v6 else (socket.IPPROTO_IP, socket.IP_RECVTOS)), 1)
+    return made
+def receive(by):
+    data, about, _, sender = by.recvmsg(9000, 64)
+    return data, int.from_bytes(about[0][2], sys.byteorder) >> 2, sender
+"""
+# Answers with what the question has crossed.
+ECHO = SOCKETS + """
+ports = [open_socket(address) for address in sys.argv[1:]]
+for port, address in zip(ports, sys.argv[1:]):
+    port.bind((address, 7))
+print(flush=True)
+while True:
+    for port in select.select(ports, [], [])[0]:
+        data, crossed, sender = receive(port)
+        port.sendto(bytes([crossed]) + data[1:], sender)
+"""
+# Asks on all of its flows all the time, short and in fragments. At a line "begin CLASSES" it begins flows, and says which of all have not been answered
+# since, once there are none or its patience ends; and which ever crossed other classes than they should. After "allow CLASSES" all may cross these.
+ASKER = SOCKETS + """
+import json, time
+flows, wrong, silent, round_ = {}, set(), None, 0
+while True:
+    due = time.monotonic() + 0.05
+    for flow, (name, _, size) in flows.items():
+        try:
+            flow.send(bytes([0, round_]) + bytes(size))
+        except OSError:
+            pass
+    while ready := select.select([*flows, sys.stdin], [], [], max(0, due - time.monotonic()))[0]:
+        for flow in ready:
+            if flow is sys.stdin:
+                word, *chains = sys.stdin.buffer.raw.readline().split()
+                if word == b"allow":
+                    for _, allowed, _ in flows.values():
+                        allowed.update(map(int, chains))
+                    continue
+                round_, deadline = round_ + 1, time.monotonic() + 30
+                for address, size in ((address, size) for address in sys.argv[1:] for size in (1, 3000)):
+                    made = open_socket(address)
+                    made.connect((address, 7))
+                    flows[made] = f"{address} from {made.getsockname()[1]}, {size} B, of round {round_}", set(map(int, chains)), size
+                silent = set(flows)
+                continue
+            try:
+                data, back, _ = receive(flow)
+            except OSError:
+                continue
+            name, allowed, _ = flows[flow]
+            if not {data[0], back} <= allowed:
+                wrong.add(f"{name}: {data[0]} and back {back}, not {allowed}")
+            if silent and data[1] == round_:
+                silent.discard(flow)
+    if silent is not None and (not silent or time.monotonic() > deadline):
+        print(json.dumps({"flows": len(flows), "silent": sorted(flows[flow][0] for flow in silent), "wrong": sorted(wrong)}), flush=True)
+        silent = None
+"""
+
+
+def vnf_class(number, dice):
+    rules = "; ".join(f"{ip} dscp {before} {ip} dscp set {before | 1 << number} accept" for ip in ("ip", "ip6") for before in range(16))
+    return {"name": f"c{number}", "stateful": dice.random() < 0.3, "transfer": {"export": "true", "import": "true"},
+            "setup": [f"nft 'table inet mark_ {{ chain forward {{ type filter hook forward priority 0; {rules}; }}; }}'"]}
+
+
+class Churn:
+    """The cluster of a seed; each of its methods with a docstring is a step."""
+
+    def __init__(self, seed, directory):
+        self.dice = dice = random.Random(seed)
+        self.directory = directory
+        self.edges = [f"e{number}" for number in range(1, dice.choice((1, 2, 3, 3, 4, 4)) + 1)]
+        self.classes = [vnf_class(number, dice) for number in range(dice.randint(2, 4))]
+        self.instances = {f"{each['name']}-{number}": dice.choice(self.edges) for each in self.classes for number in range(dice.randint(1, 2))}
+        self.made = 2
+        self.service = {"name": "all", "match": [{"source": "10.1.0.0/24"}, {"source": "2001:db8:1::/64"}]}
+        self.draw_chain()
+        rloc = dice.choice(("172.16.{}.{}", "fd00:{}::{}"))
+        nodes = [{"name": name, "roles": ["edge"], "control": f"10.255.0.{n}:7400", "lcores": dice.choice((1, 1, 2)),
+                  "underlay": {"router": "core", "rloc": rloc.format(n, 2) + ("/64" if ":" in rloc else "/30"), "gateway": rloc.format(n, 1)}}
+                 for n, name in enumerate(self.edges, 1)]
+        for n, host in enumerate(("client", "server"), 1):
+            dice.choice(nodes).setdefault("attachments", []).append({
+                "name": f"{host}s", "gateway": [f"10.{n}.0.1/24", f"2001:db8:{n}::1/64"],
+                "host": {"name": host, "addresses": [f"10.{n}.0.7/24", f"2001:db8:{n}::7/64"]}})
+        nodes += [{"name": name, "roles": ["store", "mano"], "control": f"10.255.0.{n}:7400"} for n, name in enumerate(STORES, 21)]
+        self.file = self.write("churn.yaml", {
+            "cluster": CLUSTER, "management": "10.255.0.0/24", "underlay": {"routers": ["core"]}, "nodes": nodes,
+            "flow": {"exact_match": dice.choice(("all", "services"))}, "store": {"lease_ttl": "3s", "slots": 8}, "vnf_classes": self.classes,
+            "instances": [{"name": name, "class": name[:2], "node": edge} for name, edge in self.instances.items()], "services": [self.service]})
+
+    def write(self, name, content):
+        (self.directory / name).write_text(json.dumps(content, indent=1))
+        return self.directory / name
+
+    def draw_chain(self):
+        names = [each["name"] for each in self.classes]
+        self.service |= {"chain": self.dice.sample(names, self.dice.randint(1, len(names))), "policy": self.dice.choice(POLICIES),
+                         "affinity": self.dice.choice(("strict", "provisional"))}
+
+    def marks(self):
+        return sum(1 << int(name[1:]) for name in self.service["chain"])
+
+    def any_instance(self):
+        return self.dice.choice(sorted(self.instances))
+
+    def signal(self, node, name):
+        pid = status_by_node()[node]["pid"]
+        in_host(node, "kill", f"-{name}", pid)
+        return pid
+
+    def kill(self):
+        """a node is killed"""
+        node = self.dice.choice((*self.edges, *self.edges, *STORES))
+        pid = self.signal(node, "KILL")
+        eventually(lambda: (now := status_by_node()[node]).get("ready") and now["pid"] != pid, f"{node} is back", 60)
+        return node
+
+    def kill_cut_off(self):
+        """an edge is killed while it is cut off from the store"""
+        edge = self.dice.choice(self.edges)
+        in_host(edge, "ip", "link", "set", "mgmt0", "down")
+        self.signal(edge, "KILL")
+        time.sleep(4)
+        in_host(edge, "ip", "link", "set", "mgmt0", "up")
+        eventually(lambda: status_by_node()[edge].get("ready"), f"{edge} is back", 60)
+        return edge
+
+    def kill_actor(self):
+        """an actor is killed"""
+        node = self.dice.choice((*self.edges, *self.edges, *STORES))
+        actors = glocal_json("actors", "ls", "--node", node)["actors"]
+        supervisors = [each["id"] for each in actors if each["kind"] == "supervisor"]
+        names = sorted(each["name"] for each in actors if each["parent"] in supervisors)
+        name = self.dice.choice(names)
+        glocal("actors", "kill", name, "--node", node)
+        return f"{name} at {node}"
+
+    def pause(self):
+        """a node stands still"""
+        node, seconds = self.dice.choice((*self.edges, *STORES)), self.dice.choice((1, 5))
+        pid = self.signal(node, "STOP")
+        time.sleep(seconds)
+        in_host(node, "kill", "-CONT", pid)
+        return f"{node}, {seconds} s"
+
+    def cut(self):
+        """a link is down"""
+        edge, device, seconds = self.dice.choice(self.edges), self.dice.choice(("mgmt0", "underlay0")), self.dice.choice((1, 5))
+        in_host(edge, "ip", "link", "set", device, "down")
+        time.sleep(seconds)
+        in_host(edge, "ip", "link", "set", device, "up")
+        return f"{device} of {edge}, {seconds} s"
+
+    def break_instance(self):
+        """an instance stops forwarding"""
+        name = self.any_instance()
+        in_host(name, "ip", "link", "set", "out", "down")
+        eventually(lambda: ",UP" in in_host(name, "ip", "link", "show", "out", check=False).stdout, f"{name} is made anew", 60)
+        return name
+
+    def move(self):
+        """an instance moves"""
+        name = self.any_instance()
+        edge = self.dice.choice([each for each in self.edges if each != self.instances[name]] or self.edges)
+        if edge != self.instances[name]:
+            glocal("vnf", "move", name, "--to", edge)
+        self.instances[name] = edge
+        return f"{name} to {edge}"
+
+    def replace(self):
+        """an instance is started, and one that keeps no state ends"""
+        old, edge = self.any_instance(), self.dice.choice(self.edges)
+        self.made += 1
+        new = f"{old[:2]}-{self.made}"
+        glocal("vnf", "start", new, "--class", old[:2], "--at", edge)
+        self.instances[new] = edge
+        if self.classes[int(old[1])]["stateful"]:
+            return f"{new} at {edge}"
+        glocal("vnf", "end", old)
+        del self.instances[old]
+        return f"{new} at {edge} for {old}"
+
+    def change(self):
+        """the service changes"""
+        self.draw_chain()
+        glocal("service", "apply", self.write("service.yaml", {"services": [self.service]}))
+        return " ".join(self.service["chain"])
+
+
+def scenario(report, directory, seed, steps):
+    churn = Churn(seed, directory)
+    glocal("up", churn.file)
+    await_edges(churn.edges, "all")
+    start_in_host("server", "/usr/bin/python3", "-c", ECHO, *SERVER).stdout.readline()
+    asker = subprocess.Popen([GLOCAL, "exec", "client", "--", "/usr/bin/python3", "-c", ASKER, *SERVER], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                             text=True)
+    what = f"{len(churn.edges)} edges, chain {' '.join(churn.service['chain'])}, {churn.instances}"
+    former = churn.marks()  # a flow that begins just after a change may have the chain from before
+    for left in range(steps, -1, -1):
+        began = time.monotonic()
+        print("begin", churn.marks(), former, file=asker.stdin, flush=True)
+        seen = json.loads(asker.stdout.readline())
+        if seen["silent"] or seen["wrong"]:
+            raise Failure(f"{what}: {json.dumps(seen)}\n{glocal('status', check=False).stdout}{glocal('chain', 'ls', check=False).stdout}")
+        eventually(lambda: glocal("flow", "ls", check=False).stdout.count("udp ") == seen["flows"], f"{what}: each flow has its row in the store", 30)
+        report.check(True, what, f"{seen['flows']} flows after {time.monotonic() - began:.1f} s")
+        former = churn.marks()
+        if left:
+            step = churn.dice.choice((churn.kill, churn.kill_cut_off, churn.kill_actor, churn.kill_actor, churn.kill_actor, churn.pause, churn.cut, churn.break_instance, churn.move,
+                                      churn.move, churn.replace, churn.change))
+            if step == churn.break_instance:  # flows end with a function that nothing stands in for, and are decided anew
+                print("allow", churn.marks(), file=asker.stdin, flush=True)
+            what = f"{step.__doc__}: {step()}"
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--seeds", default="1", metavar="A..B")
+    parser.add_argument("--steps", type=int, default=10)
+    options = parser.parse_args()
+    first, _, last = options.seeds.partition("..")
+    failed = 0
+    for seed in range(int(first), int(last or first) + 1):
+        print(f"tests/system/churn.py --seeds {seed} --steps {options.steps}", flush=True)
+        failed |= run_scenario(lambda report, directory: scenario(report, directory, seed, options.steps), CLUSTER)
+    return failed
+
+
+if __name__ == "__main__":
+    sys.exit(main())
