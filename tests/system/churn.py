@@ -1,10 +1,10 @@
 #!/usr/bin/python3
-"""A cluster drawn by lot, and one mishap or chore after the other. No packet may ever get past a class of its chain, in either direction; and
-after each step old flows go on and new ones begin.
+"""A cluster drawn by lot, and mishaps and chores, up to three in a row. No packet may ever get past a class of its chain, in either direction; and
+after each round old flows go on, new ones begin, and all have their rows in the store.
 
-    tests/system/churn.py --seeds 1..20 --steps 12
+    tests/system/churn.py --seeds 1..20 --rounds 9
 
-A seed says the cluster and the steps, not their timing."""
+A seed says the cluster and what befalls it, not their timing."""
 
 import argparse
 import json
@@ -50,10 +50,10 @@ while True:
 # since, once there are none or its patience ends; and which ever crossed other classes than they should. After "allow CLASSES" all may cross these.
 ASKER = SOCKETS + """
 import json, time
-flows, wrong, silent, round_ = {}, set(), None, 0
+flows, silent, round_ = {}, None, 0
 while True:
     due = time.monotonic() + 0.05
-    for flow, (name, _, size) in flows.items():
+    for flow, (_, _, size, _) in flows.items():
         try:
             flow.send(bytes([0, round_]) + bytes(size))
         except OSError:
@@ -63,32 +63,33 @@ while True:
             if flow is sys.stdin:
                 word, *chains = sys.stdin.buffer.raw.readline().split()
                 if word == b"allow":
-                    for _, allowed, _ in flows.values():
+                    for _, allowed, _, _ in flows.values():
                         allowed.update(map(int, chains))
                     continue
                 round_, deadline = round_ + 1, time.monotonic() + 30
                 for address, size in ((address, size) for address in sys.argv[1:] for size in (1, 3000)):
                     made = open_socket(address)
                     made.connect((address, 7))
-                    flows[made] = f"{address} from {made.getsockname()[1]}, {size} B, of round {round_}", set(map(int, chains)), size
+                    flows[made] = f"{address} from {made.getsockname()[1]}, {size} B, of round {round_}", set(map(int, chains)), size, set()
                 silent = set(flows)
                 continue
             try:
                 data, back, _ = receive(flow)
             except OSError:
                 continue
-            name, allowed, _ = flows[flow]
-            if not {data[0], back} <= allowed:
-                wrong.add(f"{name}: {data[0]} and back {back}, not {allowed}")
+            flows[flow][3].update((data[0], back))
             if silent and data[1] == round_:
                 silent.discard(flow)
     if silent is not None and (not silent or time.monotonic() > deadline):
-        print(json.dumps({"flows": len(flows), "silent": sorted(flows[flow][0] for flow in silent), "wrong": sorted(wrong)}), flush=True)
+        wrong = [f"{name}: {crossed}, not {allowed}" for name, allowed, _, crossed in flows.values() if not crossed <= allowed]
+        print(json.dumps({"flows": len(flows), "silent": sorted(flows[flow][0] for flow in silent), "wrong": wrong}), flush=True)
         silent = None
 """
 
 
 def vnf_class(number, dice):
+    if number > 0 and dice.random() < 0.2:  # it leaves no mark
+        return {"name": f"c{number}", "stateful": False, "driver": "memif", "setup": [f"{GLOCAL}-ddos-filter --rate 0"]}
     rules = "; ".join(f"{ip} dscp {before} {ip} dscp set {before | 1 << number} accept" for ip in ("ip", "ip6") for before in range(16))
     return {"name": f"c{number}", "stateful": dice.random() < 0.3, "transfer": {"export": "true", "import": "true"},
             "setup": [f"nft 'table inet mark_ {{ chain forward {{ type filter hook forward priority 0; {rules}; }}; }}'"]}
@@ -117,7 +118,8 @@ class Churn:
         nodes += [{"name": name, "roles": ["store", "mano"], "control": f"10.255.0.{n}:7400"} for n, name in enumerate(STORES, 21)]
         self.file = self.write("churn.yaml", {
             "cluster": CLUSTER, "management": "10.255.0.0/24", "underlay": {"routers": ["core"]}, "nodes": nodes,
-            "flow": {"exact_match": dice.choice(("all", "services"))}, "store": {"lease_ttl": "3s", "slots": 8}, "vnf_classes": self.classes,
+            "flow": {"exact_match": dice.choice(("all", "services"))}, 
+            "store": {"lease_ttl": "3s"} | dice.choice(({"slots": 8}, {"slots": 8, "register": {"etcd": "local"}}, {"backend": "etcd"})), "vnf_classes": self.classes,
             "instances": [{"name": name, "class": name[:2], "node": edge} for name, edge in self.instances.items()], "services": [self.service]})
 
     def write(self, name, content):
@@ -130,7 +132,10 @@ class Churn:
                          "affinity": self.dice.choice(("strict", "provisional"))}
 
     def marks(self):
-        return sum(1 << int(name[1:]) for name in self.service["chain"])
+        return sum(1 << int(name[1:]) for name in self.service["chain"] if self.is_netns(name))
+
+    def is_netns(self, name):
+        return "driver" not in self.classes[int(name[1])]
 
     def any_instance(self):
         return self.dice.choice(sorted(self.instances))
@@ -185,9 +190,10 @@ class Churn:
 
     def break_instance(self):
         """an instance stops forwarding"""
-        name = self.any_instance()
+        name = self.dice.choice(sorted(filter(self.is_netns, self.instances)))
         in_host(name, "ip", "link", "set", "out", "down")
         eventually(lambda: ",UP" in in_host(name, "ip", "link", "show", "out", check=False).stdout, f"{name} is made anew", 60)
+        eventually(lambda: all(each["phase"] == "running" for each in glocal_json("vnf", "instances")["instances"]), f"{name} runs", 60)
         return name
 
     def move(self):
@@ -219,7 +225,7 @@ class Churn:
         return " ".join(self.service["chain"])
 
 
-def scenario(report, directory, seed, steps):
+def scenario(report, directory, seed, rounds):
     churn = Churn(seed, directory)
     glocal("up", churn.file)
     await_edges(churn.edges, "all")
@@ -227,34 +233,37 @@ def scenario(report, directory, seed, steps):
     asker = subprocess.Popen([GLOCAL, "exec", "client", "--", "/usr/bin/python3", "-c", ASKER, *SERVER], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                              text=True)
     what = f"{len(churn.edges)} edges, chain {' '.join(churn.service['chain'])}, {churn.instances}"
-    former = churn.marks()  # a flow that begins just after a change may have the chain from before
-    for left in range(steps, -1, -1):
+    chains = {churn.marks()}  # since the last look: a flow that begins just after a change may have the one from before
+    for left in range(rounds, -1, -1):
         began = time.monotonic()
-        print("begin", churn.marks(), former, file=asker.stdin, flush=True)
+        print("begin", *chains, file=asker.stdin, flush=True)
         seen = json.loads(asker.stdout.readline())
         if seen["silent"] or seen["wrong"]:
             raise Failure(f"{what}: {json.dumps(seen)}\n{glocal('status', check=False).stdout}{glocal('chain', 'ls', check=False).stdout}")
         eventually(lambda: glocal("flow", "ls", check=False).stdout.count("udp ") == seen["flows"], f"{what}: each flow has its row in the store", 30)
         report.check(True, what, f"{seen['flows']} flows after {time.monotonic() - began:.1f} s")
-        former = churn.marks()
-        if left:
-            step = churn.dice.choice((churn.kill, churn.kill_cut_off, churn.kill_actor, churn.kill_actor, churn.kill_actor, churn.pause, churn.cut, churn.break_instance, churn.move,
-                                      churn.move, churn.replace, churn.change))
-            if step == churn.break_instance:  # flows end with a function that nothing stands in for, and are decided anew
-                print("allow", churn.marks(), file=asker.stdin, flush=True)
-            what = f"{step.__doc__}: {step()}"
+        chains = {churn.marks()}
+        what, may_be_anew = "", False
+        for _ in range(churn.dice.choice((1, 1, 2, 3)) if left else 0):
+            step = churn.dice.choice((churn.kill, churn.kill_cut_off, churn.kill_actor, churn.kill_actor, churn.kill_actor, churn.pause, churn.cut,
+                                      churn.break_instance, churn.move, churn.move, churn.replace, churn.change))
+            may_be_anew |= step == churn.break_instance  # flows end with a function that nothing stands in for, and are decided anew
+            what += f"{'; ' if what else ''}{step.__doc__}: {step()}"
+            chains |= {churn.marks()}
+            if may_be_anew:
+                print("allow", *chains, file=asker.stdin, flush=True)
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--seeds", default="1", metavar="A..B")
-    parser.add_argument("--steps", type=int, default=10)
+    parser.add_argument("--rounds", type=int, default=10)
     options = parser.parse_args()
     first, _, last = options.seeds.partition("..")
     failed = 0
     for seed in range(int(first), int(last or first) + 1):
-        print(f"tests/system/churn.py --seeds {seed} --steps {options.steps}", flush=True)
-        failed |= run_scenario(lambda report, directory: scenario(report, directory, seed, options.steps), CLUSTER)
+        print(f"tests/system/churn.py --seeds {seed} --rounds {options.rounds}", flush=True)
+        failed |= run_scenario(lambda report, directory: scenario(report, directory, seed, options.rounds), CLUSTER)
     return failed
 
 
