@@ -23,7 +23,7 @@ POLICIES = ("least-loaded", "round-robin", "weighted", "consistent", "lowest-lat
 STORES = ("store1", "store2", "store3")
 SERVER = ("10.2.0.7", "2001:db8:2::7")
 
-# Each class sets a bit of the DSCP, so a packet says which it has crossed.
+# Each class of the kernel sets a bit of the DSCP, so a packet says which it has crossed.
 SOCKETS = """
 import select, socket, sys
 def open_socket(address):
@@ -46,8 +46,9 @@ while True:
         data, crossed, sender = receive(port)
         port.sendto(bytes([crossed]) + data[1:], sender)
 """
-# Asks on all of its flows all the time, short and in fragments. At a line "begin CLASSES" it begins flows, and says which of all have not been answered
-# since, once there are none or its patience ends; and which ever crossed other classes than they should. After "allow CLASSES" all may cross these.
+# Asks on all of its flows all the time, short and in fragments. At a line "begin MARKS..." it begins flows that may have one of these, and says
+# which of all have not been answered since, once there are none or its patience ends; and which ever had other marks. After "allow MARKS..." all may
+# have these, too.
 ASKER = SOCKETS + """
 import json, time
 flows, silent, round_ = {}, None, 0
