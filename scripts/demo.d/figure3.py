@@ -25,6 +25,9 @@ CLUSTER = "figure3"
 
 CONNECTIONS, AT_ONCE = 200, 20
 BODY_BYTES = 1_000_000
+# Left to itself TCP fills the queue of an edge that is short of time: 1,800 segments were seen under way, and a port's ring has 2,048 frames.
+# With this window 20 connections can't have 1,000 (seen: 575), however long an edge waits for a core. A packet that is lost is the edge's fault then.
+WINDOW_BYTES = 65_536
 GOOD, MALICIOUS = "203.0.113.9", "203.0.113.66"
 MALICIOUS_REQUESTS = 4
 CLASSES = {"firewall": ("fw-1", "fw-2"), "tcp-optimiser": ("opt-1", "opt-2")}
@@ -78,6 +81,7 @@ echo "$code $(sha256sum < "$body" 2>/dev/null | cut -d' ' -f1) $timing"
 rm -f "$body"
 """)
     script.chmod(0o755)
+    in_host("subscriber", "sysctl", "-qw", f"net.ipv4.tcp_rmem=4096 {WINDOW_BYTES} {WINDOW_BYTES}")
     done = in_host("subscriber", "sh", "-c", f"seq {CONNECTIONS} | xargs -P {AT_ONCE} -n 1 {script}", timeout=300, check=False)
     rows = [line.split() for line in done.stdout.splitlines()]
     return [row for row in rows if len(row) == 4]
