@@ -63,6 +63,8 @@ void chain_chooser::when_down(const std::string& vnf_class, model::fallback rule
 }
 
 void chain_chooser::unreachable(std::set<std::string> edges) {
+  if (edges == unreachable_)
+    return;
   unreachable_ = std::move(edges);
   for (const auto& vnf_class : classes_)
     refresh(vnf_class);

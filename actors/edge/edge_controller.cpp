@@ -63,8 +63,7 @@ void edge_controller::grant_lease() {
     lease_held_ = true;
     delayed_send(this, settings_.lease_ttl / renewals_per_ttl, runtime::tick_atom_v);
     keep_eids();
-    if (leases_lost_ > 0)
-      tell_lease_regained();
+    tell_lease_regained(); // it may have run out in a former controller's time
   });
 }
 
@@ -217,10 +216,14 @@ void edge_controller::watch_catalogue() {
 }
 
 void edge_controller::reconcile() {
-  std::vector<std::string> gone;
+  std::set<std::string> gone;
   for (const auto& [name, binding] : bound_)
-    if (!services_.contains(name))
-      gone.push_back(name);
+    gone.insert(name);
+  if (const auto modules = edge_names::service_module(settings_.node, ""); !is_reconciled_) // a former controller's
+    for (const auto& [name, actor] : directory_->entries())
+      if (name.starts_with(modules))
+        gone.insert(name.substr(modules.size()));
+  std::erase_if(gone, [this](const auto& name) { return services_.contains(name); });
   for (const auto& name : gone) {
     stop_module(name);
     bound_.erase(name);

@@ -218,6 +218,20 @@ TEST_CASE("a chain that many flows take has several paths, so that its load can 
 // --- Links
 // -----------------------------------------------------------------------------------------------------------
 
+namespace {
+
+/// In the place of the one that there may be.
+void start_prober(world& w, const link_prober_settings& settings) {
+  if (const auto former = w.e1.directory->find(edge_names::link_prober("e1")))
+    caf::anon_send_exit(former, caf::exit_reason::kill);
+  w.simulation.run();
+  w.e1.directory->add(edge_names::link_prober("e1"),
+                      w.simulation.own(w.simulation.system().spawn<link_prober>(settings, *w.fast_path.counters,
+                                                                                w.e1_client, w.e1.directory)));
+}
+
+} // namespace
+
 TEST_CASE("an edge measures the ways to others, and goes past one that does not answer") {
   world w;
   w.publish_service();
@@ -232,9 +246,7 @@ TEST_CASE("an edge measures the ways to others, and goes past one that does not 
   add(edge_names::path_keeper("e1"),
       w.simulation.system().spawn<path_keeper>(path_keeper_settings{"e1"}, *w.fast_path.counters, w.e1_client,
                                                w.e1.directory));
-  add(edge_names::link_prober("e1"),
-      w.simulation.system().spawn<link_prober>(link_prober_settings{"e1"}, *w.fast_path.counters, w.e1_client,
-                                               w.e1.directory));
+  start_prober(w, {"e1"});
   w.pass(3s);
   const auto measured = w.execute(store::get_op{store::table::links, model::keys::link("e1", "dc")}).found;
   REQUIRE(measured);
@@ -248,20 +260,37 @@ TEST_CASE("an edge measures the ways to others, and goes past one that does not 
                w.execute(store::get_op{store::table::paths, model::keys::path(id)}).found->value)
         ->instances.at(0);
   };
+  const auto chosen = [&] {
+    std::set<std::string> out;
+    for (int port = 1; port <= 8; ++port) {
+      const auto tuple = "tcp 10.1.0.7:" + std::to_string(port) + " > 203.0.113.9:80";
+      w.raise(tuple);
+      w.pass(100ms);
+      const auto path = w.published(tuple).value().path;
+      const auto found = w.execute(store::get_op{store::table::paths, model::keys::path(path)}).found;
+      out.insert(model::decode<model::service_path>(found->value)->instances.at(0));
+    }
+    return out;
+  };
   const auto before = chain();
   w.fast_path.deaf_rlocs.insert(before == "fw-1" ? rloc_of_dc : *parse_ip("172.16.3.2"));
   w.pass(900ms);
   CHECK(chain() != before);
 
+  SECTION("new flows take it again when it answers, though another prober sees that") {
+    w.fast_path.deaf_rlocs = {before == "fw-1" ? *parse_ip("172.16.3.2") : rloc_of_dc};
+    w.pass(2s);
+    w.fast_path.deaf_rlocs.clear();
+    start_prober(w, {"e1"});
+    w.pass(2s);
+    CHECK(chosen() == std::set<std::string>{"fw-1", "fw-2"});
+  }
   SECTION("new flows go past it as well") {
-    for (int port = 1; port <= 8; ++port) {
-      const auto tuple = "tcp 10.1.0.7:" + std::to_string(port) + " > 203.0.113.9:80";
-      w.raise(tuple);
-      w.pass(100ms);
-      const auto path = w.published(tuple)->path;
-      const auto found = w.execute(store::get_op{store::table::paths, model::keys::path(path)}).found;
-      CHECK(model::decode<model::service_path>(found->value)->instances.at(0) != before);
+    if (GENERATE(false, true)) {
+      caf::anon_send_exit(w.e1.directory->find(edge_names::service_module("e1", "web")), caf::exit_reason::kill);
+      w.pass(2s);
     }
+    CHECK(chosen() == std::set<std::string>{chain()});
   }
   SECTION("when nobody answers it is this edge that is cut off, and nothing is moved") {
     const auto now = chain();
@@ -278,9 +307,7 @@ TEST_CASE("an edge with another RLOC is sent to there while the first does not a
   link_prober_settings settings{"e1"};
   settings.further_rlocs["dc"] = {other};
   settings.underlays = {0, 9};
-  w.e1.directory->add(edge_names::link_prober("e1"),
-                      w.simulation.own(w.simulation.system().spawn<link_prober>(settings, *w.fast_path.counters,
-                                                                                w.e1_client, w.e1.directory)));
+  start_prober(w, settings);
   const auto& detours = w.fast_path.detours;
   w.pass(2s);
   CHECK(detours.empty());
@@ -292,6 +319,18 @@ TEST_CASE("an edge with another RLOC is sent to there while the first does not a
   CHECK(detours.size() == 1); // not back at its first sign of life
   w.pass(2s);
   CHECK(detours.empty());
+
+  w.fast_path.deaf_rlocs = {rloc_of_dc};
+  w.pass(1s);
+  start_prober(w, settings);
+  for (int i = 0; i < 20; ++i) { // a new prober leaves a detour that is needed
+    w.pass(100ms);
+    CHECK(detours.size() == 1);
+  }
+  w.fast_path.deaf_rlocs.clear();
+  start_prober(w, settings);
+  w.pass(2s);
+  CHECK(detours.empty()); // and ends one that is not
 
   w.fast_path.deaf_rlocs = {rloc_of_dc};
   w.pass(1s);

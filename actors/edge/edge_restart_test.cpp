@@ -62,6 +62,22 @@ TEST_CASE("the switch has rules once the catalogue is known, even if that is emp
   CHECK(w.fast_path.all<dataplane::set_classifier>().empty());
 }
 
+TEST_CASE("a new controller ends the module of a service that went meanwhile") {
+  world w;
+  w.publish_service();
+  const auto module = edge_names::service_module("e1", "web");
+  REQUIRE(w.e1.directory->find(module));
+  w.simulation.network().partition({{"e1"}, {"s1"}});
+  caf::anon_send_exit(w.e1.directory->find(edge_names::controller("e1")), caf::exit_reason::kill);
+  w.simulation.own(w.simulation.system().spawn<store_writer>(
+      w.make_client(w.s1), store::erase_op{store::table::catalogue, model::keys::service("web"), {}},
+      std::make_shared<store::op_result>()));
+  w.pass(30s);
+  w.simulation.network().heal();
+  w.pass(10s);
+  CHECK_FALSE(w.e1.directory->find(module));
+}
+
 TEST_CASE("a killed switch agent comes back, learns what it had, and decides and programs as before") {
   world w;
   w.publish_service();
@@ -97,11 +113,42 @@ TEST_CASE("a path does not lead to the ports of a function that has gone, and wa
 
   caf::anon_send(agent, close_instance{"fw-1"});
   open("optimiser-1", 4, 5);
-  CHECK(w.fast_path.all<dataplane::remove_path>().size() == 1);
-  w.tell(miss);
-  CHECK(w.fast_path.all<dataplane::set_path>().size() == 1);
+  w.pass(10s);
+  CHECK(w.fast_path.all<dataplane::set_path>().back().path.hops.at(0).is_missing());
+  CHECK(w.fast_path.all<dataplane::remove_path>().empty()); // its flows would lose their other instances
   open("fw-1", 6, 7);
   CHECK(w.fast_path.all<dataplane::set_path>().back().path.hops.at(0).in_arm == 6);
+}
+
+TEST_CASE("flows end with an instance that has ended for good, unless their path is led elsewhere") {
+  world w;
+  w.publish_service();
+  w.raise(connection);
+  const auto path = w.published(connection).value().path;
+  REQUIRE(w.execute(store::erase_op{store::table::instances, "fw-1", {}}).ok());
+  const bool is_repaired = GENERATE(false, true);
+  if (is_repaired) { // earlier, but the watches are of different slots
+    w.put(store::table::instances, "fw-2", model::encode(model::vnf_instance{"fw-2", "firewall", "dc", rloc_of_dc}));
+    w.put(store::table::paths, model::keys::path(path), model::encode(model::service_path{path, "web", {"fw-2"}}));
+  }
+  w.pass(lost_path_patience + 1s);
+  CHECK(w.fast_path.all<dataplane::remove_path>().size() == (is_repaired ? 0 : 1));
+}
+
+TEST_CASE("a switch keeps the EIDs that it has until a new agent has read all of them") {
+  world w;
+  const auto eid = parse_prefix("10.2.0.0/24").value();
+  w.put(store::table::mappings, model::keys::mapping(0, eid),
+        model::encode(model::eid_mapping{0, eid, "dc", rloc_of_dc}));
+  const auto told = w.fast_path.all<dataplane::set_mappings>().size();
+  w.simulation.network().partition({{"e1"}, {"s1"}});
+  caf::anon_send_exit(w.e1.directory->find(edge_names::switch_agent("e1")), caf::exit_reason::kill);
+  w.pass(5s);
+  CHECK(w.fast_path.all<dataplane::set_mappings>().size() == told);
+  w.simulation.network().heal();
+  w.pass(10s);
+  REQUIRE(w.fast_path.all<dataplane::set_mappings>().size() > told);
+  CHECK(w.fast_path.all<dataplane::set_mappings>()[told].table->lookup(0, eid.address) != nullptr);
 }
 
 TEST_CASE("a path that the switch has from before follows its instances, also when the store was away at the start") {

@@ -65,6 +65,7 @@ public:
     return count;
   }
   void arm() override {}
+  bool has_mappings() const override { return !all<dataplane::set_mappings>().empty(); }
   bool empty() const override { return events.empty() && traces.empty(); }
   const dataplane::counters& statistics() const override { return *counters; }
 

@@ -204,25 +204,35 @@ void link_prober::look() {
     }
   }
   const bool is_cut_off = silent.size() > 1 && silent.size() == links_.size();
-  if (!is_cut_off && silent != silent_)
-    tell(silent);
+  if (!is_cut_off && silent != silent_) {
+    note_silent(std::move(silent));
+    tell_silent();
+  }
+  looks_ += links_.empty() ? 0 : 1;
+  if (looks_ == looks_to_know()) // the switch may have a former prober's
+    tell_detours();
   if (clock().now() - measured_ < settings_.publish_period)
     return;
   measured_ = clock().now();
+  if (looks_ >= looks_to_know() || links_.empty()) // for actors that are new, or heard last from a former prober
+    tell_silent();
   for (auto& [node, to] : links_)
     for (auto& way : to.ways)
       measure(node, way);
   publish();
 }
 
-void link_prober::tell(const std::set<std::string>& silent) {
+void link_prober::note_silent(std::set<std::string> silent) {
   for (const auto& node : silent)
     if (!silent_.contains(node))
       spdlog::warn("edge {} does not answer", node);
   for (const auto& node : silent_)
     if (!silent.contains(node))
       spdlog::info("edge {} answers again", node);
-  silent_ = silent;
+  silent_ = std::move(silent);
+}
+
+void link_prober::tell_silent() {
   const auto modules = edge_names::service_module(settings_.node, "");
   for (const auto& [name, actor] : directory_->entries())
     if (name.starts_with(modules) || name == edge_names::path_keeper(settings_.node))

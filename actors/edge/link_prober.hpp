@@ -3,8 +3,9 @@
 //
 // Several times a second the switch pings each other edge that has instances or EIDs, from data plane to data plane.
 // One that misses `failures` pings in a row does not answer: the edge's path keeper and service modules hear of it at
-// once, long before its lease ends. Delay and loss are smoothed as TCP smooths its round trip (RFC 6298), published
-// when they changed by what a policy would notice, under the edge's lease; the latency policies feed on them.
+// once, long before its lease ends, and again every second. Delay and loss are smoothed as TCP smooths its round trip
+// (RFC 6298), published when they changed by what a policy would notice, under the edge's lease; the latency policies
+// feed on them.
 //
 // Edges may have several ways to each other: each of our underlay ports leads to each of their RLOCs. All are pinged;
 // the switch sends by the first one that answers, and back by a better one when that has answered for `settle`. An edge
@@ -90,7 +91,10 @@ private:
   void tell_detours();
   void measure(const std::string& node, way& to);
   void publish();
-  void tell(const std::set<std::string>& silent);
+  void note_silent(std::set<std::string> silent);
+  void tell_silent();
+  /// Before so many a way that is down is not seen to be.
+  [[nodiscard]] std::uint64_t looks_to_know() const noexcept { return settings_.failures + 1; }
 
   const link_prober_settings settings_;
   const dataplane::counters& counters_;
@@ -101,6 +105,8 @@ private:
   std::map<std::string, std::string> edge_of_row_;
   std::map<std::string, link> links_;
   std::set<std::string> silent_;
+  /// Those with links to look at.
+  std::uint64_t looks_ = 0;
   std::chrono::steady_clock::time_point measured_;
 };
 

@@ -339,8 +339,13 @@ void switch_agent::refresh() {
       stale_paths_.insert(id);
   // A hop that can't be placed now keeps its former place: better than a hole.
   std::erase_if(stale_paths_, [this](model::path_id id) {
-    const auto path = paths_.find(id);
-    return path == paths_.end() || !programmed_.contains(id) || program(path->second);
+    if (!programmed_.contains(id))
+      return true;
+    if (!is_lost(id))
+      return program(paths_.at(id));
+    if (lost_.try_emplace(id, clock().now()).second)
+      delayed_send(this, lost_path_patience, runtime::tick_atom_v);
+    return true;
   });
   std::vector<model::path_id> awaited;
   for (const auto& [id, wait] : awaited_)
@@ -395,13 +400,13 @@ void switch_agent::close(const close_instance& instance) {
   all_paths_stale_ = true;
   refresh(); // paths go round the ports before those go
   // Those that can't must not lead there any more: the next function, of whatever class, gets the same ports.
-  std::vector<model::path_id> stuck;
-  for (const auto& [id, path] : programmed_)
-    if (std::ranges::find(path.order.path.hops, arms.mapped().in, &path_hop::in_arm) != path.order.path.hops.end())
-      stuck.push_back(id);
-  const auto& counted = southbound_.statistics();
-  for (const auto id : stuck)
-    unprogram(id, counted);
+  for (auto& [id, path] : programmed_) {
+    auto& hops = path.order.path.hops;
+    if (const auto hop = std::ranges::find(hops, arms.mapped().in, &path_hop::in_arm); hop != hops.end()) {
+      *hop = {.local = hop->local, .rloc = hop->rloc};
+      submit(path.order);
+    }
+  }
   submit(remove_port{arms.mapped().in});
   submit(remove_port{arms.mapped().out});
 }

@@ -121,6 +121,7 @@ private:
   void forget_idle_paths();
   void try_uncounted_paths(std::vector<model::path_id> unused);
   void follow_path(model::path_id id);
+  [[nodiscard]] bool is_lost(model::path_id id) const;
   void forget_lost_paths();
   void look_for_idle_paths();
   void advance(model::path_id id);
@@ -220,7 +221,7 @@ private:
     bool is_used = true;
   };
   std::unordered_map<model::path_id, programmed_path> programmed_;
-  /// Paths in the switch that are no longer in the store, and since when.
+  /// Paths in the switch that is_lost() is true of, and since when.
   std::map<model::path_id, std::chrono::steady_clock::time_point> lost_;
   bool looks_for_idle_ = false, has_said_full_ = false;
   /// By try_uncounted_paths().

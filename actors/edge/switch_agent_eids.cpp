@@ -16,6 +16,9 @@ using namespace dataplane;
 void switch_agent::refresh_routes() {
   if (waiting_.size() + 2 > max_waiting_commands) // they would be dropped; this is called again as room is made
     return;
+  // A part of the mappings is worse than old ones: what is for the others would take shorter prefixes.
+  if (!mappings_live_ && southbound_.has_mappings())
+    return;
   if (auto changed = eids_.changed_rlocs())
     submit(set_known_rlocs{std::move(changed)});
   if (auto changed = eids_.changed_routes()) {
@@ -34,8 +37,9 @@ void switch_agent::trust_edges() {
 
 void switch_agent::follow_mapping(const store::watch_event& event) {
   using kind = store::watch_event::kind;
-  mappings_live_ |= event.what == kind::live;
-  if (event.what == kind::erase) {
+  if (event.what == kind::live) {
+    mappings_live_ = true;
+  } else if (event.what == kind::erase) {
     eids_.erase(event.entry.key);
   } else if (event.what != kind::put) {
     return;

@@ -192,19 +192,24 @@ void switch_agent::try_uncounted_paths(std::vector<model::path_id> unused) {
 
 /// It is new in the store, has changed, or has gone.
 void switch_agent::follow_path(model::path_id id) {
-  if (programmed_.contains(id)) {
-    if (paths_.contains(id))
-      stale_paths_.insert(id);
-    else if (lost_.try_emplace(id, clock().now()).second)
-      delayed_send(this, lost_path_patience, runtime::tick_atom_v);
-  } else if (!awaited_.contains(id))
+  if (programmed_.contains(id))
+    stale_paths_.insert(id);
+  else if (!awaited_.contains(id))
     return;
   mark_stale();
 }
 
+/// Whether it is no longer in the store, or one of its instances is not: nobody would repair it.
+bool switch_agent::is_lost(model::path_id id) const {
+  const auto path = paths_.find(id);
+  return path == paths_.end() || std::ranges::any_of(path->second.instances, [this](const auto& name) {
+           return model::is_instance(name) && !instances_.contains(name);
+         });
+}
+
 void switch_agent::forget_lost_paths() {
   const auto now = clock().now();
-  std::erase_if(lost_, [this](const auto& each) { return paths_.contains(each.first); });
+  std::erase_if(lost_, [this](const auto& each) { return !is_lost(each.first); });
   std::vector<model::path_id> gone;
   for (const auto& [id, since] : lost_)
     if (now - since >= lost_path_patience)

@@ -170,6 +170,8 @@ expected<std::unique_ptr<lcores>, lcore_error> lcores::start(eal&, const lcore_c
   const auto& file = config.tables.file.path;
   made->ports_ = std::make_unique<ports>(
       made->loops_, file.empty() ? rx_ledger{} : rx_ledger{file + ".rx", made->cold() == cold_start::no});
+  if (!file.empty())
+    made->restore_eids(file + ".eids");
   for (const auto& each : made->loops_)
     made->threads_.emplace_back([raw = each.get()] { raw->run(); });
   return made;
@@ -196,12 +198,40 @@ expected<void, submit_error> lcores::submit(command&& order) {
     return unexpected{submit_error::invalid};
   if (std::holds_alternative<add_port>(order))
     return submit_port(std::move(order));
+  if (std::holds_alternative<set_mappings>(order) || std::holds_alternative<set_known_rlocs>(order))
+    return submit_eids(std::move(order));
   const auto* removed = std::get_if<remove_port>(&order);
   const auto gone = removed != nullptr ? removed->id : no_port;
   auto submitted = border_->submit(std::move(order));
   if (submitted && gone != no_port)
     ports_->close(gone);
   return submitted;
+}
+
+expected<void, submit_error> lcores::submit_eids(command&& order) {
+  auto next = eids_;
+  if (const auto* mappings = std::get_if<set_mappings>(&order))
+    next.routes = mappings->table;
+  else
+    next.rlocs = std::get<set_known_rlocs>(order).table;
+  auto submitted = border_->submit(std::move(order));
+  if (!submitted)
+    return submitted;
+  eids_ = std::move(next);
+  if (eid_file_ && eids_.routes != nullptr && eids_.rlocs != nullptr)
+    eid_file_->keep(eids_);
+  return submitted;
+}
+
+/// Routes name ports, so they are believed only where the flows are.
+void lcores::restore_eids(const std::string& path) {
+  if (std::error_code ignored; cold() != cold_start::no)
+    std::filesystem::remove(path, ignored);
+  if (const auto former = eid_file_.emplace(path).read()) {
+    (void)submit_eids(set_known_rlocs{former->rlocs}); // the rings are empty
+    (void)submit_eids(set_mappings{former->routes});
+  } else if (cold() == cold_start::no)
+    spdlog::warn("{} is missing or damaged: flows go on once the store is read", path);
 }
 
 expected<void, submit_error> lcores::submit_port(command&& order) {

@@ -15,6 +15,7 @@
 // Threading: construct, destroy and the southbound half on the agent's thread (one at a time); statistics on any.
 
 #include "dataplane/dpdk/eal.hpp"
+#include "dataplane/switch/eid_file.hpp"
 #include "dataplane/switch/lcore_group.hpp"
 #include "dataplane/switch/switch_config.hpp"
 
@@ -84,6 +85,7 @@ public:
   void arm() override;
   [[nodiscard]] bool empty() const override;
   [[nodiscard]] port_state state_of(port_id port) const override;
+  [[nodiscard]] bool has_mappings() const override { return eids_.routes != nullptr; }
   /// As of lcore_group.
   [[nodiscard]] const counters& statistics() const override;
   [[nodiscard]] std::size_t size() const noexcept { return loops_.size(); }
@@ -99,12 +101,17 @@ private:
 
   lcores();
   [[nodiscard]] expected<void, submit_error> submit_port(command&& order);
+  [[nodiscard]] expected<void, submit_error> submit_eids(command&& order);
+  void restore_eids(const std::string& path);
 
   std::unique_ptr<rte_mempool, free_pool> buffers_;
   std::unique_ptr<rss_stage> stage_;
   std::unique_ptr<lcore_group> border_;
   std::vector<std::unique_ptr<lcore_loop>> loops_;
   std::unique_ptr<ports> ports_;
+  /// What the lcores were told last, and where it is kept, if anywhere.
+  eid_tables eids_;
+  std::optional<eid_file> eid_file_;
   std::vector<std::thread> threads_;
   /// Why each port could last not be opened: who tries again and again fills no log.
   std::array<std::string, max_ports> refusals_;

@@ -13,11 +13,13 @@ void edge_switch::take_step(arrival& in, const path_program& path, path_step ste
   const auto* hop = hop_at(path, step);
   if (in.frame.is_traced()) [[unlikely]] {
     tracer_.stepped(in.frame, path, step);
-    if (hop != nullptr && hop->local)
+    if (hop != nullptr && hop->local && !hop->is_missing())
       tracer_.enters_function(in.frame, in.parsed, step.way == direction::forward ? hop->out_arm : hop->in_arm);
   }
   if (hop == nullptr)
     return route_by_eid(in, route, header);
+  if (hop->is_missing())
+    return drop(in.frame, drop_reason::instance_missing);
   if (hop->local)
     return deliver(in, step.way == direction::forward ? hop->in_arm : hop->out_arm, hop->vlan);
   if (!wait_for_agreement(in, hop->rloc))

@@ -223,7 +223,8 @@ bool edge_switch::step_simple(const simple_arrival& in, const path_program& path
   if (hop == nullptr)
     return route_simple(in, route, header);
   if (hop->local)
-    return hop->vlan == 0 && deliver_simple(in, step.way == direction::forward ? hop->in_arm : hop->out_arm);
+    return hop->vlan == 0 && !hop->is_missing() &&
+           deliver_simple(in, step.way == direction::forward ? hop->in_arm : hop->out_arm);
   return encapsulate_simple(in, hop->rloc, header);
 }
 

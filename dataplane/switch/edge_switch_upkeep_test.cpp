@@ -91,6 +91,30 @@ TEST_CASE("flows keep their entries when EIDs change, and follow their far end t
   CHECK(it.channel.statistics().flows_resteered.value() == 0);
 }
 
+TEST_CASE("a flow stays on its path while a function of that is missing, and none of its packets gets past") {
+  auto config = bench::small();
+  config.simple_lane = GENERATE(true, false);
+  edge it{config};
+  const path_program whole{path, {local_hop(in_arm, out_arm)}};
+  it.receive(host, request().build());
+  decide(it, it.packet_ins().at(0), whole);
+  (void)it.sent();
+  it.order(set_path{{path, {local_hop(no_port, no_port)}}});
+  it.order(remove_port{in_arm});
+  it.order(remove_port{out_arm});
+  it.advance(1ms);
+  it.receive_burst(host, {request(51514, tcp_flag::ack).build(), request(51514, tcp_flag::ack).build()});
+  it.receive(under, from_overlay(reply().build(), at_step(path + 1, 255)));
+  CHECK(it.sent().empty());
+  CHECK(it.new_drops() == "instance_missing 3");
+  it.order(add_port{arm(in_arm, port_kind::vnf_in, "169.254.1.1/30", "169.254.1.2")});
+  introduce(it, in_arm, "169.254.1.2", "169.254.1.1");
+  it.order(set_path{whole});
+  it.receive(host, request(51514, tcp_flag::ack).build());
+  CHECK(it.sent_flows() == std::vector<std::string>{"2 51514>80"});
+  CHECK(it.events().empty());
+}
+
 TEST_CASE("an owned flow that can't begin is told as ended") {
   edge it;
   it.receive(host, request().build());

@@ -29,6 +29,14 @@ expected<std::shared_ptr<const eid_table>, eid_table_error> eid_table::make(cons
   return editor.table();
 }
 
+std::vector<std::span<const eid_route>> eid_table::routes() const {
+  std::vector<std::span<const eid_route>> out;
+  out.reserve(parts_.size());
+  for (const auto& each : parts_)
+    out.emplace_back(each->routes);
+  return out;
+}
+
 eid_table::key eid_table::key_of(std::uint32_t tenant, const ip_prefix& prefix) noexcept {
   if (prefix.address.is_v4())
     return v4_key(tenant, prefix.length, prefix.address.v4_value());

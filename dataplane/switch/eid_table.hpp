@@ -67,7 +67,10 @@ public:
   [[nodiscard]] const eid_route* lookup(std::uint32_t tenant, const ip_address& address) const noexcept {
     return address.is_v4() ? lookup_v4(tenant, address.v4_value()) : lookup_v6(tenant, address);
   }
-  /// The same of an IPv4 address by its host-order value, for many packets of one tenant. Lives as long as the table.
+  /// All of them, in runs and in no order. They live as long as the table.
+  [[nodiscard]] std::vector<std::span<const eid_route>> routes() const;
+  /// As lookup(), of an IPv4 address by its host-order value, for many packets of one tenant. Lives as long as the
+  /// table.
   class tenant_routes {
   public:
     /// Cost: 1 ns, or about 2 ns per distinct prefix length.

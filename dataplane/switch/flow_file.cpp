@@ -3,6 +3,7 @@
 #include "base/hash.hpp"
 #include "dataplane/switch/counters.hpp"
 #include "dataplane/switch/place.hpp"
+#include "dataplane/switch/stored_address.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -33,21 +34,6 @@ std::array<char, 40> boot_id() noexcept {
 constexpr std::size_t round_up(std::size_t value) noexcept {
   return (value + 4095) / 4096 * 4096;
 }
-
-struct stored_address {
-  std::array<std::uint8_t, 16> octets{};
-  std::uint8_t family = 0;
-
-  static stored_address of(const ip_address& address) noexcept {
-    return {address.octets, static_cast<std::uint8_t>(address.family)};
-  }
-  /// False when it is no address.
-  [[nodiscard]] bool read(ip_address& out) const noexcept {
-    out = {octets, family == 4 ? ip_family::v4 : ip_family::v6};
-    const bool has_rest = std::any_of(octets.begin() + 4, octets.end(), [](auto octet) { return octet != 0; });
-    return (family == 4 && !has_rest) || family == 6;
-  }
-};
 
 /// What kill -9 may separate; the processor and the page cache keep the order of a process's own stores.
 void keep_order() noexcept {

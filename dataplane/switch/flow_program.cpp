@@ -49,7 +49,7 @@ void flow_program::add_direction(direction way, std::uint32_t tenant, const path
     has_arrival = served_here && hop != nullptr && hop->vlan != 0;
     if (has_arrival)
       add(arrival_at(k + 1), k + 1);
-    else if (served_here && hop != nullptr)
+    else if (served_here && hop != nullptr && !hop->is_missing())
       add(place::port(tenant, way == direction::forward ? hop->out_arm : hop->in_arm), k + 1);
     came_from_here = is_here; // behind one that has moved away packets come from both of its places
   }

@@ -162,6 +162,8 @@ TEST_CASE("paths that an lcore could not hold are refused") {
   CHECK(is_valid({42, {moved_away(1, 2), local(3, 4)}}));
   CHECK_FALSE(is_valid({42, {moved_away(1, 2), local(2, 3)}}));
   CHECK_FALSE(is_valid({42, {moved_away(1, no_port)}}));
+  CHECK(is_valid({42, {local(no_port, no_port), local(no_port, no_port)}}));
+  CHECK_FALSE(is_valid({42, {local(no_port, 1)}}));
   CHECK(is_valid({42, {rewriting(1, 2)}, max_tenant}));
   CHECK_FALSE(is_valid({42, {rewriting(1, 2)}, max_tenant + 1}));
   CHECK_FALSE(is_valid({42, {{true, 1, 2, {}, max_path_vlan + 1}}}));

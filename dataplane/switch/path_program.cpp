@@ -9,7 +9,7 @@ bool is_valid(const path_program& path) noexcept {
     return false;
   std::bitset<max_ports> arms;
   for (const auto& hop : path.hops) {
-    const bool has_arms = hop.local || hop.in_arm != no_port || hop.out_arm != no_port;
+    const bool has_arms = hop.in_arm != no_port || hop.out_arm != no_port;
     if (has_arms && (hop.in_arm >= max_ports || hop.out_arm >= max_ports || hop.in_arm == hop.out_arm))
       return false;
     if (hop.vlan > (has_arms ? max_path_vlan : 0))

@@ -29,7 +29,8 @@ inline constexpr std::uint32_t max_spi = 0xff'ffff;
 
 /// One VNF instance of a chain: its arms when it is on this edge, else the RLOC of the edge where it is. One that has
 /// just moved away has both: what still comes for it here is sent on to its new place, and what it still gives back by
-/// its old arms goes on its way.
+/// its old arms goes on its way. One that is being made anew here is local and has no arms: flows stay on the path, and
+/// their packets end at this hop.
 struct path_hop {
   bool local = false;
   port_id in_arm = no_port, out_arm = no_port;
@@ -39,6 +40,7 @@ struct path_hop {
   std::uint16_t vlan = 0;
 
   [[nodiscard]] bool has_moved_away() const noexcept { return !local && in_arm != no_port; }
+  [[nodiscard]] bool is_missing() const noexcept { return local && in_arm == no_port; }
   bool operator==(const path_hop&) const = default;
 };
 
@@ -71,8 +73,8 @@ enum class direction : std::uint8_t { forward, reverse };
   return way == direction::forward ? path : path + 1;
 }
 
-/// True when an lcore can hold it: even id below 2^24, at most `max_path_hops` hops, local hops with two arms of
-/// their own below `max_ports`, as those that moved away have, remote ones with a unicast RLOC, tags at arms only.
+/// True when an lcore can hold it: even id below 2^24, at most `max_path_hops` hops, hops with two arms of their
+/// own below `max_ports` or none, remote ones with a unicast RLOC, tags at arms only.
 [[nodiscard]] bool is_valid(const path_program& path) noexcept;
 
 } // namespace glocal::dataplane

@@ -344,6 +344,9 @@ public:
   /// A switch without devices of its own loses none. Cost: a system call.
   [[nodiscard]] virtual port_state state_of(port_id /*port*/) const { return port_state::open; }
 
+  /// Whether it has had a `set_mappings`: of this agent, a former one, or a former process.
+  [[nodiscard]] virtual bool has_mappings() const { return false; }
+
   /// Any thread.
   [[nodiscard]] virtual const counters& statistics() const = 0;
 };

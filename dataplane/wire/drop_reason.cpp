@@ -62,6 +62,7 @@ std::string_view to_string(drop_reason reason) noexcept {
   case rss_ring_full: return "rss_ring_full";
   case table_full: return "table_full";
   case table_share_full: return "table_share_full";
+  case instance_missing: return "instance_missing";
   case neighbour_unresolved: return "neighbour_unresolved";
   case unknown_port: return "unknown_port";
   case no_headroom: return "no_headroom";

@@ -79,6 +79,7 @@ enum class drop_reason : std::uint8_t {
   table_full,          ///< no room in the exact-match table
   table_share_full,    ///< its source or port has its share of that table
   // Output
+  instance_missing,     ///< the next function of its path has ended here, and none has taken its place yet
   neighbour_unresolved, ///< no answer to ARP or ND
   unknown_port,         ///< the action's port is not there, any more or yet
   no_headroom,          ///< no room before the packet for its outer headers

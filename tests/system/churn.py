@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """A cluster drawn by lot, and mishaps and chores, up to three in a row. No packet may ever get past a class of its chain, in either direction; and
-after each round old flows go on, new ones begin, and all have their rows in the store.
+after each round old flows go on, new ones begin, and all have their rows in the store and the paths that they had. A TCP connection may break only
+when a function that knows it, or that function's edge, was out.
 
     tests/system/churn.py --seeds 1..20 --rounds 9
 
@@ -20,7 +21,7 @@ from lab import GLOCAL, Failure, await_edges, eventually, glocal, glocal_json, i
 
 CLUSTER = "churn"
 POLICIES = ("least-loaded", "round-robin", "weighted", "consistent", "lowest-latency", "locality", "combined")
-STORES = ("store1", "store2", "store3")
+STORES = ("store1", "store2", "store3", "store4")
 SERVER = ("10.2.0.7", "2001:db8:2::7")
 
 # Each class of the kernel sets a bit of the DSCP, so a packet says which it has crossed.
@@ -47,8 +48,7 @@ while True:
         port.sendto(bytes([crossed]) + data[1:], sender)
 """
 # Asks on all of its flows all the time, short and in fragments. At a line "begin MARKS..." it begins flows that may have one of these, and says
-# which of all have not been answered since, once there are none or its patience ends; and which ever had other marks. After "allow MARKS..." all may
-# have these, too.
+# which of all have not been answered since, once there are none or its patience ends; and which ever had other marks.
 ASKER = SOCKETS + """
 import json, time
 flows, silent, round_ = {}, None, 0
@@ -62,11 +62,7 @@ while True:
     while ready := select.select([*flows, sys.stdin], [], [], max(0, due - time.monotonic()))[0]:
         for flow in ready:
             if flow is sys.stdin:
-                word, *chains = sys.stdin.buffer.raw.readline().split()
-                if word == b"allow":
-                    for _, allowed, _, _ in flows.values():
-                        allowed.update(map(int, chains))
-                    continue
+                _, *chains = sys.stdin.buffer.raw.readline().split()
                 round_, deadline = round_ + 1, time.monotonic() + 30
                 for address, size in ((address, size) for address in sys.argv[1:] for size in (1, 3000)):
                     made = open_socket(address)
@@ -86,14 +82,61 @@ while True:
         print(json.dumps({"flows": len(flows), "silent": sorted(flows[flow][0] for flow in silent), "wrong": wrong}), flush=True)
         silent = None
 """
+TCP_ECHO = """
+import socket, socketserver
+class Echo(socketserver.BaseRequestHandler):
+    def handle(self):
+        try:
+            while data := self.request.recv(9000):
+                self.request.sendall(data)
+        except OSError:
+            pass
+class Server(socketserver.ThreadingTCPServer):
+    address_family = socket.AF_INET6
+server = Server(("::", 7), Echo)
+print(flush=True)
+server.serve_forever()
+"""
+# Talks on all of its connections all the time. At a line with a list of connections it gives these up and begins others, and says which have not been
+# answered since. They have the names of `glocal flow ls`.
+CALLER = """
+import json, socket, sys, threading, time
+answered = {}
+def talk(name, line):
+    try:
+        while wanted := answered.get(name):
+            line.sendall(bytes(3000))
+            if len(line.recv(3000, socket.MSG_WAITALL)) < 3000:
+                return
+            wanted.set()
+            time.sleep(0.05)
+    except OSError:
+        pass
+for order in sys.stdin:
+    answered = {name: threading.Event() for name in answered if name not in json.loads(order)}
+    for address in sys.argv[1:] * 2:
+        line = socket.create_connection((address, 7), 40)
+        line.settimeout(None)
+        name = "tcp " + " > ".join(f"[{host}]:{port}" if ":" in host else f"{host}:{port}" for host, port, *_ in (line.getsockname(), line.getpeername()))
+        answered[name] = threading.Event()
+        threading.Thread(target=talk, args=(name, line), daemon=True).start()
+    deadline = time.monotonic() + 60
+    print(json.dumps({name: event.wait(deadline - time.monotonic()) for name, event in answered.items()}), flush=True)
+"""
+# Lets no connection through that it has not seen begin. Its sequence numbers may be those of a moment ago, after a move.
+CONNTRACK = ["sysctl -qw net.netfilter.nf_conntrack_tcp_loose=0 net.netfilter.nf_conntrack_tcp_be_liberal=1",
+             "nft 'table inet strict { chain forward { type filter hook forward priority -1; meta l4proto tcp ct state invalid drop; }; }'"]
 
 
 def vnf_class(number, dice):
     if number > 0 and dice.random() < 0.2:  # it leaves no mark
         return {"name": f"c{number}", "stateful": False, "driver": "memif", "setup": [f"{GLOCAL}-ddos-filter --rate 0"]}
     rules = "; ".join(f"{ip} dscp {before} {ip} dscp set {before | 1 << number} accept" for ip in ("ip", "ip6") for before in range(16))
-    return {"name": f"c{number}", "stateful": dice.random() < 0.3, "transfer": {"export": "true", "import": "true"},
+    made = {"name": f"c{number}", "stateful": dice.random() < 0.5,
             "setup": [f"nft 'table inet mark_ {{ chain forward {{ type filter hook forward priority 0; {rules}; }}; }}'"]}
+    if made["stateful"]:
+        made |= {"setup": made["setup"] + CONNTRACK, "transfer": {"export": "conntrack -L -o save", "import": "conntrack -R /dev/stdin"}}
+    return made
 
 
 class Churn:
@@ -106,6 +149,7 @@ class Churn:
         self.classes = [vnf_class(number, dice) for number in range(dice.randint(2, 4))]
         self.instances = {f"{each['name']}-{number}": dice.choice(self.edges) for each in self.classes for number in range(dice.randint(1, 2))}
         self.made = 2
+        self.forgetful = set()  # instances that may have lost their state, or their flows, in this round
         self.service = {"name": "all", "match": [{"source": "10.1.0.0/24"}, {"source": "2001:db8:1::/64"}]}
         self.draw_chain()
         rloc = dice.choice(("172.16.{}.{}", "fd00:{}::{}"))
@@ -117,10 +161,12 @@ class Churn:
                 "name": f"{host}s", "gateway": [f"10.{n}.0.1/24", f"2001:db8:{n}::1/64"],
                 "host": {"name": host, "addresses": [f"10.{n}.0.7/24", f"2001:db8:{n}::7/64"]}})
         nodes += [{"name": name, "roles": ["store", "mano"], "control": f"10.255.0.{n}:7400"} for n, name in enumerate(STORES, 21)]
+        store = dice.choice(({"slots": 8}, {"slots": 8, "register": {"etcd": "local"}}, {"backend": "etcd"}))
+        self.has_own_store = "backend" not in store
         self.file = self.write("churn.yaml", {
             "cluster": CLUSTER, "management": "10.255.0.0/24", "underlay": {"routers": ["core"]}, "nodes": nodes,
-            "flow": {"exact_match": dice.choice(("all", "services"))}, 
-            "store": {"lease_ttl": "3s"} | dice.choice(({"slots": 8}, {"slots": 8, "register": {"etcd": "local"}}, {"backend": "etcd"})), "vnf_classes": self.classes,
+            "flow": {"exact_match": dice.choice(("all", "services"))},
+            "store": {"lease_ttl": "3s"} | store, "vnf_classes": self.classes,
             "instances": [{"name": name, "class": name[:2], "node": edge} for name, edge in self.instances.items()], "services": [self.service]})
 
     def write(self, name, content):
@@ -141,7 +187,11 @@ class Churn:
     def any_instance(self):
         return self.dice.choice(sorted(self.instances))
 
+    def is_out(self, node):
+        self.forgetful |= {name for name, edge in self.instances.items() if edge == node and self.classes[int(name[1])]["stateful"]}
+
     def signal(self, node, name):
+        self.is_out(node)
         pid = status_by_node()[node]["pid"]
         in_host(node, "kill", f"-{name}", pid)
         return pid
@@ -151,6 +201,23 @@ class Churn:
         node = self.dice.choice((*self.edges, *self.edges, *STORES))
         pid = self.signal(node, "KILL")
         eventually(lambda: (now := status_by_node()[node]).get("ready") and now["pid"] != pid, f"{node} is back", 60)
+        return node
+
+    def upgrade(self):
+        """a node is upgraded"""
+        node = self.dice.choice((*self.edges, *self.edges, *STORES))
+        before, began = status_by_node()[node]["uptime_s"], time.monotonic()
+        self.signal(node, "USR2")
+        eventually(lambda: (now := status_by_node()[node]).get("ready") and now["uptime_s"] < min(before, time.monotonic() - began + 1), f"{node} is back", 60)
+        return node
+
+    def drain_store(self):
+        """a store node is drained, and comes back"""
+        node = self.dice.choice(STORES)
+        if not self.has_own_store:
+            return "not on etcd"
+        glocal("store", "drain", node, "--wait")
+        glocal("store", "drain", node, "--undo")  # its slots are on their way back during the next step
         return node
 
     def kill_cut_off(self):
@@ -163,9 +230,9 @@ class Churn:
         eventually(lambda: status_by_node()[edge].get("ready"), f"{edge} is back", 60)
         return edge
 
-    def kill_actor(self):
+    def kill_actor(self, node=None):
         """an actor is killed"""
-        node = self.dice.choice((*self.edges, *self.edges, *STORES))
+        node = node or self.dice.choice((*self.edges, *self.edges, *STORES))
         actors = glocal_json("actors", "ls", "--node", node)["actors"]
         supervisors = [each["id"] for each in actors if each["kind"] == "supervisor"]
         names = sorted(each["name"] for each in actors if each["parent"] in supervisors)
@@ -184,14 +251,19 @@ class Churn:
     def cut(self):
         """a link is down"""
         edge, device, seconds = self.dice.choice(self.edges), self.dice.choice(("mgmt0", "underlay0")), self.dice.choice((1, 5))
+        if device == "underlay0":
+            self.is_out(edge)
         in_host(edge, "ip", "link", "set", device, "down")
         time.sleep(seconds)
+        killed = [self.kill_actor(self.dice.choice((edge, edge, None))) for _ in range(self.dice.randint(0, 2))]
         in_host(edge, "ip", "link", "set", device, "up")
-        return f"{device} of {edge}, {seconds} s"
+        return f"{device} of {edge}, {seconds} s" + "".join(f", and {each} is killed" for each in killed)
 
     def break_instance(self):
         """an instance stops forwarding"""
         name = self.dice.choice(sorted(filter(self.is_netns, self.instances)))
+        if self.classes[int(name[1])]["stateful"]:
+            self.forgetful.add(name)
         in_host(name, "ip", "link", "set", "out", "down")
         eventually(lambda: ",UP" in in_host(name, "ip", "link", "show", "out", check=False).stdout, f"{name} is made anew", 60)
         eventually(lambda: all(each["phase"] == "running" for each in glocal_json("vnf", "instances")["instances"]), f"{name} runs", 60)
@@ -226,33 +298,55 @@ class Churn:
         return " ".join(self.service["chain"])
 
 
+def talk_to(program):
+    return subprocess.Popen([GLOCAL, "exec", "client", "--", "/usr/bin/python3", "-c", program, *SERVER], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                            text=True)
+
+
+def rows_of(datagram_flows, connections):
+    """Paths by flow, when all have their rows."""
+    listed = glocal("flow", "ls", "-o", "json", check=False)
+    rows = {each["tuple"]: each["path"] for each in json.loads(listed.stdout)["flows"]} if listed.returncode == 0 else {}
+    rows = {flow: path for flow, path in rows.items() if flow.startswith("udp ") or flow in connections}
+    return rows if len(rows) == datagram_flows + len(connections) else None
+
+
 def scenario(report, directory, seed, rounds):
+    def fail(why):
+        raise Failure(f"{what}: {why}\n{glocal('status', check=False).stdout}{glocal('chain', 'ls', check=False).stdout}")
+
     churn = Churn(seed, directory)
     glocal("up", churn.file)
     await_edges(churn.edges, "all")
-    start_in_host("server", "/usr/bin/python3", "-c", ECHO, *SERVER).stdout.readline()
-    asker = subprocess.Popen([GLOCAL, "exec", "client", "--", "/usr/bin/python3", "-c", ASKER, *SERVER], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                             text=True)
+    for program in ECHO, TCP_ECHO:
+        start_in_host("server", "/usr/bin/python3", "-c", program, *SERVER).stdout.readline()
+    asker, caller = talk_to(ASKER), talk_to(CALLER)
     what = f"{len(churn.edges)} edges, chain {' '.join(churn.service['chain'])}, {churn.instances}"
     chains = {churn.marks()}  # since the last look: a flow that begins just after a change may have the one from before
+    rows, paths = {}, {}
     for left in range(rounds, -1, -1):
         began = time.monotonic()
         print("begin", *chains, file=asker.stdin, flush=True)
         seen = json.loads(asker.stdout.readline())
         if seen["silent"] or seen["wrong"]:
-            raise Failure(f"{what}: {json.dumps(seen)}\n{glocal('status', check=False).stdout}{glocal('chain', 'ls', check=False).stdout}")
-        eventually(lambda: glocal("flow", "ls", check=False).stdout.count("udp ") == seen["flows"], f"{what}: each flow has its row in the store", 30)
-        report.check(True, what, f"{seen['flows']} flows after {time.monotonic() - began:.1f} s")
-        chains = {churn.marks()}
-        what, may_be_anew = "", False
+            fail(json.dumps(seen))
+        print(json.dumps([flow for flow, path in rows.items() if churn.forgetful & set(paths[path])]), file=caller.stdin, flush=True)
+        connections = json.loads(caller.stdout.readline() or fail("no connection can be made"))
+        if broken := [f"{flow} on {rows.get(flow)} {paths.get(rows.get(flow))}" for flow, goes_on in connections.items() if not goes_on]:
+            fail(f"broken: {broken}")
+        before, rows = rows, eventually(lambda: rows_of(seen["flows"], connections), f"{what}: each flow has its row in the store", 30)
+        if anew := [flow for flow, path in rows.items() if before.get(flow, path) != path]:
+            fail(f"decided anew: {anew}")
+        paths = {each["id"]: each["instances"] for each in glocal_json("chain", "ls")["paths"]}
+        report.check(True, what, f"{seen['flows']} flows and {len(connections)} connections after {time.monotonic() - began:.1f} s")
+        what, chains = "", {churn.marks()}
+        churn.forgetful.clear()
         for _ in range(churn.dice.choice((1, 1, 2, 3)) if left else 0):
             step = churn.dice.choice((churn.kill, churn.kill_cut_off, churn.kill_actor, churn.kill_actor, churn.kill_actor, churn.pause, churn.cut,
-                                      churn.break_instance, churn.move, churn.move, churn.replace, churn.change))
-            may_be_anew |= step == churn.break_instance  # flows end with a function that nothing stands in for, and are decided anew
+                                      churn.cut, churn.break_instance, churn.move, churn.move, churn.replace, churn.change, churn.upgrade,
+                                      churn.drain_store))
             what += f"{'; ' if what else ''}{step.__doc__}: {step()}"
             chains |= {churn.marks()}
-            if may_be_anew:
-                print("allow", *chains, file=asker.stdin, flush=True)
 
 
 def main():

@@ -130,6 +130,16 @@ def run(report, directory):
             check_warm(name)
         upgrade(report, "dc1", program)
         check_warm("dc1")
+        for name in (DECIDER, "inet-edge"):
+            in_host(name, "ip", "link", "set", "mgmt0", "down")
+            glocal("actors", "kill", f"edge/{name}/switch", "--node", name)
+            eventually(lambda: not status_by_node()[name]["ready"], f"the agent of {name} waits for the store")
+            report.check(fetches(), f"the connection outlives the agent of {name}", "while that is cut off from the store")
+            pid = status_by_node()[name]["pid"]
+            in_host(name, "kill", "-KILL", pid)
+            eventually(lambda: status_by_node()[name].get("pid", pid) != pid, f"{name} is back", 60)
+            report.check(fetches(), f"and {name} itself", "likewise")
+            in_host(name, "ip", "link", "set", "mgmt0", "up")
 
 
 if __name__ == "__main__":
