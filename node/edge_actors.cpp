@@ -8,6 +8,7 @@
 #include "actors/edge/vnf_host.hpp"
 #include "base/hash.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace glocal::node {
@@ -18,6 +19,14 @@ namespace {
 
 /// The switch's own bound on holds is this much longer than the decision's, so that the service's policy speaks first.
 constexpr auto hold_grace = 500ms;
+
+std::vector<ip_address> rlocs_of(const cluster_config& config) {
+  std::vector<ip_address> out;
+  for (const auto* edge : config.nodes_with(role::edge))
+    for (const auto* port : edge->underlay_ports())
+      out.push_back(port->rloc.address);
+  return out;
+}
 
 } // namespace
 
@@ -64,9 +73,7 @@ std::vector<runtime::child_spec> edge_children(edge_surroundings in) {
     settings.traces = here->traces;
     settings.accounts = here->accounts;
     settings.talkers = here->talkers;
-    for (const auto* edge : here->config.nodes_with(role::edge))
-      for (const auto* port : edge->underlay_ports())
-        settings.trusted_rlocs.push_back(port->rloc.address);
+    settings.trusted_rlocs = rlocs_of(here->config);
     return parent.spawn<actors::switch_agent>(settings, here->fast_path, here->client(), here->directory);
   });
   add(actors::edge_names::controller(name), [here](caf::local_actor& parent, caf::actor supervisor) {
@@ -98,6 +105,11 @@ std::vector<runtime::child_spec> edge_children(edge_surroundings in) {
       settings.node = here->self.name;
       settings.lease = here->lease;
       settings.underlays = here->ports.underlays;
+      const auto rlocs = rlocs_of(here->config);
+      const auto ports = here->self.underlay_ports();
+      for (std::size_t i = 0; i < ports.size(); ++i)
+        if (std::ranges::find(rlocs, ports[i]->gateway) == rlocs.end())
+          settings.gateways.emplace(settings.underlays[i], ports[i]->gateway);
       for (const auto* edge : here->config.nodes_with(role::edge))
         for (const auto& other : edge->underlay->also)
           settings.further_rlocs[edge->name].push_back(other.rloc.address);

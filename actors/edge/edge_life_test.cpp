@@ -300,6 +300,40 @@ TEST_CASE("an edge measures the ways to others, and goes past one that does not 
   }
 }
 
+TEST_CASE("an edge that is cut off moves nothing, whoever is last to fall silent or first to answer again") {
+  world w;
+  const auto other = *parse_ip("172.16.3.2");
+  link_prober_settings settings{"e1"};
+  w.publish_service();
+  w.raise(connection);
+  if (GENERATE(false, true))
+    settings.gateways = {{0, other}};
+  else
+    w.put(store::table::instances, "nat-1", model::encode(model::vnf_instance{"nat-1", "nat", "dc2", other}));
+  w.put(store::table::digests, "firewall",
+        model::encode(model::class_digest{"firewall", {{"fw-2", "e1", rloc_of_e1, 0, 0}}}));
+  w.e1.directory->add(edge_names::path_keeper("e1"),
+                      w.simulation.own(w.simulation.system().spawn<path_keeper>(
+                          path_keeper_settings{"e1"}, *w.fast_path.counters, w.e1_client, w.e1.directory)));
+  start_prober(w, settings);
+  const auto is_moved = [&] {
+    const auto row = w.execute(store::get_op{store::table::paths, model::keys::path(w.published(connection)->path)});
+    return model::decode<model::service_path>(row.found->value)->instances.at(0) != "fw-1";
+  };
+  const auto silence = [&](std::set<ip_address> of, std::chrono::milliseconds span) {
+    w.fast_path.deaf_rlocs = std::move(of);
+    w.pass(span);
+  };
+  silence({}, 2s);
+  silence({rloc_of_dc}, settings.period);
+  silence({rloc_of_dc, other}, 5s);
+  silence({rloc_of_dc}, 2 * settings.period);
+  silence({}, 2s);
+  CHECK_FALSE(is_moved());
+  silence({rloc_of_dc}, 1s);
+  CHECK(is_moved());
+}
+
 TEST_CASE("an edge with another RLOC is sent to there while the first does not answer") {
   world w;
   w.put(store::table::instances, "fw-1", model::encode(model::vnf_instance{"fw-1", "firewall", "dc", rloc_of_dc}));

@@ -35,6 +35,9 @@ link_prober::link_prober(caf::actor_config& config, link_prober_settings setting
       counters_{counters}, directory_{std::move(directory)}, store_{*this, std::move(store_client)} {}
 
 caf::behavior link_prober::make_behavior() {
+  auto slot = dataplane::max_checks;
+  for (const auto& [port, gateway] : settings_.gateways)
+    give_slot(gateways_.emplace_back(way{.to = gateway, .through = port}), --slot);
   watch_global_state();
   measured_ = clock().now();
   look();
@@ -123,13 +126,9 @@ void link_prober::refresh_links() {
     for (auto& way : made.ways) {
       while (taken.contains(slot))
         ++slot;
-      if (slot >= dataplane::max_checks)
+      if (slot >= dataplane::max_checks - gateways_.size())
         return note_error("more than " + std::to_string(max_links) + " ways to edges: the others are not measured");
-      const auto& seen = counters_.checks[slot];
-      way.slot = slot;
-      way.sent = way.before = seen.sent.value();
-      way.next = static_cast<std::uint32_t>(way.before) + 1;
-      way.answers = seen.answers.value();
+      give_slot(way, slot);
       taken.insert(slot);
     }
     links_.emplace(node, std::move(made));
@@ -147,16 +146,50 @@ std::vector<link_prober::way> link_prober::ways_to(const std::string& node, cons
   return out;
 }
 
-bool link_prober::is_silent(const way& way) const {
+void link_prober::give_slot(way& to, std::size_t slot) const {
+  const auto& seen = counters_.checks[slot];
+  to.slot = static_cast<std::uint16_t>(slot);
+  to.sent = to.before = seen.sent.value();
+  to.next = static_cast<std::uint32_t>(to.before) + 1;
+  to.answers = seen.answers.value();
+}
+
+void link_prober::ping(std::vector<way>& ways) {
+  const auto agent = directory_->find(edge_names::switch_agent(settings_.node));
+  for (auto& way : ways) {
+    dataplane::send_check order;
+    order.slot = way.slot;
+    order.rloc = way.to;
+    order.through = way.through;
+    order.sequence = way.next++;
+    if (agent)
+      send(agent, order);
+  }
+}
+
+std::uint64_t link_prober::missed(const way& way) const {
   const auto& seen = counters_.checks[way.slot];
-  return seen.sent.value() > way.before &&
-         seen.sent.value() - std::max(seen.answered.value(), way.before) >= settings_.failures;
+  const auto sent = seen.sent.value();
+  return sent - std::min(sent, std::max(seen.answered.value(), way.before));
+}
+
+/// With one ping to spare: as the link went, a near edge may just have answered and a far one not.
+bool link_prober::is_cut_off() const {
+  const auto are_fading = [this](const std::vector<way>& ways) {
+    return std::ranges::all_of(ways, [this](const way& way) { return missed(way) + 1 >= settings_.failures; });
+  };
+  if (!std::ranges::all_of(links_, [&](const auto& each) { return are_fading(each.second.ways); }))
+    return false;
+  // A router need not answer pings at all.
+  const auto has_answered = [this](const way& way) { return counters_.checks[way.slot].answers.value() > 0; };
+  return links_.size() > 1 ||
+         (links_.size() == 1 && std::ranges::any_of(gateways_, has_answered) && are_fading(gateways_));
 }
 
 bool link_prober::choose(const std::string& node, link& to) {
   const auto now = clock().now();
   for (auto& way : to.ways)
-    if (is_silent(way))
+    if (missed(way) >= settings_.failures)
       way.silent_at = now;
   const auto answers = [&](const way& way) { return way.silent_at != now; };
   const auto is_settled = [&](const way& way) { return !way.silent_at || now - *way.silent_at >= settings_.settle; };
@@ -188,23 +221,19 @@ void link_prober::tell_detours() {
 
 void link_prober::look() {
   delayed_send(this, settings_.period, runtime::tick_atom_v);
-  const auto agent = directory_->find(edge_names::switch_agent(settings_.node));
+  if (is_cut_off())
+    believed_from_ = looks_ + looks_to_know();
   std::set<std::string> silent;
   for (auto& [node, to] : links_) {
     if (!choose(node, to))
       silent.insert(node);
-    for (auto& way : to.ways) {
-      dataplane::send_check order;
-      order.slot = way.slot;
-      order.rloc = way.to;
-      order.through = way.through;
-      order.sequence = way.next++;
-      if (agent)
-        send(agent, order);
-    }
+    ping(to.ways);
   }
-  const bool is_cut_off = silent.size() > 1 && silent.size() == links_.size();
-  if (!is_cut_off && silent != silent_) {
+  if (links_.size() == 1)
+    ping(gateways_);
+  if (looks_ < believed_from_) // good news is true at any time
+    std::erase_if(silent, [this](const auto& node) { return !silent_.contains(node); });
+  if (silent != silent_) {
     note_silent(std::move(silent));
     tell_silent();
   }

@@ -11,7 +11,8 @@
 // the switch sends by the first one that answers, and back by a better one when that has answered for `settle`. An edge
 // does not answer when none of its ways does.
 //
-// When nobody answers, it is this edge that is cut off, and no news about the others.
+// When nobody answers, it is this edge that is cut off, and no news about the others; nor is it for `failures` pings
+// afterwards, as they don't come back all at once. With only one other edge, the underlay's routers are asked as well.
 // Bounds: `max_links` ways, by name of the edge. State: rebuilt from watches after a restart.
 
 #include "actors/edge/messages.hpp"
@@ -45,6 +46,8 @@ struct link_prober_settings {
   std::vector<dataplane::port_id> underlays{dataplane::no_port};
   /// By edge, the RLOCs it has besides the one it is known by.
   std::map<std::string, std::vector<ip_address>> further_rlocs{};
+  /// The next routers, by port. None that is an edge itself: it can't tell which of the two is gone.
+  std::map<dataplane::port_id, ip_address> gateways{};
 };
 
 class link_prober : public runtime::observed_actor {
@@ -85,7 +88,11 @@ private:
   void refresh_links();
   void look();
   [[nodiscard]] std::vector<way> ways_to(const std::string& node, const ip_address& rloc) const;
-  [[nodiscard]] bool is_silent(const way& way) const;
+  void give_slot(way& to, std::size_t slot) const;
+  void ping(std::vector<way>& ways);
+  /// Pings in a row without an answer, up to the latest.
+  [[nodiscard]] std::uint64_t missed(const way& way) const;
+  [[nodiscard]] bool is_cut_off() const;
   /// Chooses the way to use. False when none answers.
   [[nodiscard]] bool choose(const std::string& node, link& to);
   void tell_detours();
@@ -104,9 +111,10 @@ private:
   std::map<std::string, std::map<std::string, ip_address>> places_;
   std::map<std::string, std::string> edge_of_row_;
   std::map<std::string, link> links_;
+  std::vector<way> gateways_;
   std::set<std::string> silent_;
-  /// Those with links to look at.
-  std::uint64_t looks_ = 0;
+  /// Those with links to look at, and the first that counts since this edge was cut off.
+  std::uint64_t looks_ = 0, believed_from_ = 0;
   std::chrono::steady_clock::time_point measured_;
 };
 

@@ -52,8 +52,8 @@ void path_steering::update(model::path_id id, std::optional<model::service_path>
     return;
   if (path)
     paths_.insert_or_assign(id, known_path{std::move(*path), version});
-  else
-    paths_.erase(id);
+  else if (paths_.erase(id) > 0)
+    stood_in_.erase(id);
 }
 
 void path_steering::update(const std::string& name, std::optional<model::vnf_instance> instance) {
@@ -85,6 +85,8 @@ void path_steering::turned(const model::vnf_instance& instance, bool healthy) {
 }
 
 void path_steering::unreachable(std::set<std::string> edges, std::set<model::path_id> used) {
+  if (edges != unreachable_)
+    stood_in_.clear();
   unreachable_ = std::move(edges);
   used_ = std::move(used);
 }
@@ -101,6 +103,11 @@ bool path_steering::is_lost(const std::string& instance, model::path_id on) cons
     return !known->second.is_healthy ||
            (where != instances_.end() && !where->second.takes_flows() && !is_stateful(where->second.vnf_class));
   return where != instances_.end() && unreachable_.contains(where->second.node) && used_.contains(on);
+}
+
+bool path_steering::may_stand_in(const known_path& known) const {
+  const auto tried = stood_in_.find(known.path.id);
+  return tried == stood_in_.end() || tried->second.size() < most_stand_ins || tried->second.contains(known.version);
 }
 
 /// Whether another one of its class is to take flows, though it may not be a candidate yet.
@@ -156,9 +163,12 @@ std::optional<path_steering::change> path_steering::repaired(const known_path& k
   if (!is_amiss(known.path)) // nearly all, of tens of thousands
     return std::nullopt;
   auto path = known.path;
+  bool stands_in = false;
   for (std::size_t i = 0; i < path.instances.size(); ++i) {
     auto& name = path.instances[i];
-    const bool is_bypassed = name == model::bypassed;
+    const bool is_bypassed = name == model::bypassed, is_others = !is_bypassed && !here_.contains(name);
+    if (is_others && !may_stand_in(known))
+      continue;
     const auto* vnf_class = is_bypassed || is_lost(name, path.id) ? class_at(path, i) : nullptr;
     if (vnf_class == nullptr || (is_bypassed && is_stateful(*vnf_class)))
       continue;
@@ -175,9 +185,12 @@ std::optional<path_steering::change> path_steering::repaired(const known_path& k
     else if (rule != classes_.end() && rule->second.when_down == model::fallback::pass &&
              !(is_here(name) && has_successor(name, *vnf_class)))
       name = model::bypassed;
+    stands_in |= is_others && name != known.path.instances[i];
   }
   if (path == known.path)
     return std::nullopt;
+  if (stands_in)
+    stood_in_[path.id].insert(known.version);
   return change{std::move(path), known.version};
 }
 

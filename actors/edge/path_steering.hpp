@@ -37,6 +37,9 @@ public:
   static constexpr int patient_digests = 2, settling_digests = 3;
   /// So many times what its paths carry now, the load published for an instance is no longer true.
   static constexpr double outdated = 4;
+  /// So often a path is led past the same edges that do not answer. Who leads it back reaches them: the underlay is
+  /// split, and without an end both sides would pull at the path as fast as the store lets them.
+  static constexpr std::size_t most_stand_ins = 2;
 
   struct change {
     model::service_path path;
@@ -79,6 +82,7 @@ private:
   };
 
   [[nodiscard]] bool is_lost(const std::string& instance, model::path_id on) const;
+  [[nodiscard]] bool may_stand_in(const known_path& known) const;
   [[nodiscard]] bool is_here(const std::string& instance) const;
   /// The class at a position of a path; nullptr when it is gone past, and the path is not of its service as that is
   /// now.
@@ -103,6 +107,8 @@ private:
   std::map<std::string, own_instance> here_;
   std::set<std::string> unreachable_;
   std::set<model::path_id> used_;
+  /// The versions of paths that were to be led past `unreachable_`.
+  std::map<model::path_id, std::set<store::revision>> stood_in_;
   /// Paths put on an instance since its class's last digest.
   std::map<std::string, double> moved_;
   /// Digests in a row with the instance hot; negative: so many until it may give away again.

@@ -164,6 +164,28 @@ TEST_CASE("when the edge that should act does not answer, those that use a path 
   CHECK(changes[0].path == model::service_path{4, "web", {"fw-1", "opt-1"}});
 }
 
+TEST_CASE("an edge gives way to one that leads a path back again and again, until other edges fall silent") {
+  world w;
+  w.it.unreachable({"there"}, {2});
+  for (store::revision version = 1; version <= 5; ++version) {
+    w.path(2, {"fw-2", "opt-1"}, version);
+    w.it.unreachable({"there"}, {2});
+    for (int again = 0; again < 3; ++again) // the store may not have taken it
+      CHECK(w.it.repairs().size() == (version <= path_steering::most_stand_ins ? 1 : 0));
+  }
+  SECTION("its own instances are its own affair") {
+    w.path(2, {"fw-2", "opt-1"}, 6);
+    auto other = world::instance("opt-11");
+    w.it.turned(other, true);
+    w.it.turned(world::instance("opt-1"), false);
+    CHECK(w.it.repairs().at(0).path.instances == instances{"fw-2", "opt-11"});
+  }
+  SECTION("another outage") {
+    w.it.unreachable({"there", "yonder"}, {2});
+    CHECK(w.it.repairs().size() == 1);
+  }
+}
+
 TEST_CASE("a change the store has not told of yet is not undone by older news") {
   world w;
   w.path(2, {"fw-2", "opt-1"}, 9);
