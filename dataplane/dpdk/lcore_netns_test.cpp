@@ -402,6 +402,32 @@ TEST_CASE("what came while the edge was down is counted when it is back, by whic
   shell("ip link del edge6");
 }
 
+TEST_CASE("after a restart each flow is with the lcore that gets its packets, and EIDs are known") {
+  constexpr std::uint32_t flows = 64;
+  const auto tuple = [](std::uint32_t number) {
+    return five_tuple{ip_address::v4(0x0a01'0000 + number), ip_address::v4(0x0a02'0001), 1, 2, ip_protocol::udp};
+  };
+  auto edge = start_lcore(2, "/run/two.flows");
+  CHECK_FALSE(edge->has_mappings());
+  submit_eventually(*edge, set_known_rlocs{eid_table::make({}).value()});
+  submit_eventually(*edge, set_mappings{eid_table::make({}).value()});
+  submit_eventually(*edge, set_path{{100, {}}});
+  for (std::uint32_t i = 0; i < flows; ++i)
+    submit_eventually(*edge, install_flow{.forward = tuple(i), .path = 100});
+  check_reaches(
+      *edge, [](const counters& all) -> auto& { return all.flows_installed; }, flows);
+  edge.reset();
+
+  edge = start_lcore(2, "/run/two.flows");
+  CHECK(edge->has_mappings());
+  for (std::uint32_t i = 0; i < flows; ++i)
+    submit_eventually(*edge, remove_flow{0, tuple(i)});
+  check_reaches(
+      *edge,
+      [](const counters& all) -> auto& { return all.flows_removed[static_cast<std::size_t>(removal::commanded)]; },
+      flows);
+}
+
 TEST_CASE("overlay packets have their checksum, from the device or from the switch") {
   make_veth("edge7", "host7");
   const bool has_offload = GENERATE(true, false);

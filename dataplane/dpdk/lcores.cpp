@@ -1,5 +1,6 @@
 #include "dataplane/dpdk/lcores.hpp"
 
+#include "base/bytes.hpp"
 #include "base/log.hpp"
 #include "dataplane/dpdk/lcore_loop.hpp"
 #include "dataplane/dpdk/port.hpp"
@@ -9,6 +10,7 @@
 #include <algorithm>
 #include <array>
 #include <bitset>
+#include <cstring>
 #include <optional>
 #include <random>
 
@@ -20,6 +22,17 @@ constexpr unsigned cached_buffers = 64;
 
 std::uint32_t share(std::uint32_t rate, std::size_t lcores) noexcept {
   return rate == 0 ? 0 : std::max(1u, rate / static_cast<std::uint32_t>(lcores));
+}
+
+/// Each lcore finds its flows in a file of its own, so the next process has to spread packets as this one does.
+std::uint64_t spread_seed(const std::string& flow_file) {
+  std::uint64_t seed = std::random_device{}();
+  if (flow_file.empty())
+    return seed;
+  const auto kept = mapped_file::open(flow_file + ".seed", sizeof seed);
+  if (kept && load_native<std::uint64_t>(kept->data()) == 0)
+    std::memcpy(kept->data(), &seed, sizeof seed);
+  return kept ? load_native<std::uint64_t>(kept->data()) : seed;
 }
 
 } // namespace
@@ -149,7 +162,9 @@ expected<std::unique_ptr<lcores>, lcore_error> lcores::start(eal&, const lcore_c
                                                0, RTE_MBUF_DEFAULT_BUF_SIZE, SOCKET_ID_ANY));
   if (made->buffers_ == nullptr)
     return unexpected{lcore_error::no_buffers};
-  const lcore_spread spread{count, std::random_device{}()};
+  const auto& file = config.tables.file.path;
+  const auto seed = count > 1 ? spread_seed(file) : 0;
+  const lcore_spread spread{count, seed};
   // Channels and stage are made before the loops, and wake them only once these run.
   const auto wake = [raw = made.get()](std::size_t lcore) { raw->loops_[lcore]->wake(); };
   std::vector<std::unique_ptr<lcore_channel>> channels;
@@ -160,6 +175,7 @@ expected<std::unique_ptr<lcores>, lcore_error> lcores::start(eal&, const lcore_c
   for (std::size_t i = 0; i < count; ++i) {
     auto own = config;
     own.tables = share_of(config.tables, i, count);
+    own.tables.file.fingerprint += seed;
     if (i > 0)
       own.name = config.name.substr(0, 12) + "-" + std::to_string(i);
     made->loops_.push_back(
@@ -167,7 +183,6 @@ expected<std::unique_ptr<lcores>, lcore_error> lcores::start(eal&, const lcore_c
     if (!made->loops_.back()->is_usable())
       return unexpected{lcore_error::no_resources};
   }
-  const auto& file = config.tables.file.path;
   made->ports_ = std::make_unique<ports>(
       made->loops_, file.empty() ? rx_ledger{} : rx_ledger{file + ".rx", made->cold() == cold_start::no});
   if (!file.empty())

@@ -303,6 +303,11 @@ def talk_to(program):
                             text=True)
 
 
+def hears_all(edge):
+    shown = glocal("actors", "show", f"edge/{edge}/links", "--node", edge, "-o", "json", check=False)
+    return shown.returncode == 0 and "does not answer" not in json.loads(shown.stdout)["actors"][0]["state"].values()
+
+
 def rows_of(datagram_flows, connections):
     """Paths by flow, when all have their rows."""
     listed = glocal("flow", "ls", "-o", "json", check=False)
@@ -326,6 +331,8 @@ def scenario(report, directory, seed, rounds):
     rows, paths = {}, {}
     for left in range(rounds, -1, -1):
         began = time.monotonic()
+        # Until then a path that is just beginning may yet be led past an edge that is back.
+        eventually(lambda: all(map(hears_all, churn.edges)), f"{what}: all edges answer", 30)
         print("begin", *chains, file=asker.stdin, flush=True)
         seen = json.loads(asker.stdout.readline())
         if seen["silent"] or seen["wrong"]:
