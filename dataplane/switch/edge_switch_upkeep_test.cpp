@@ -107,6 +107,10 @@ TEST_CASE("a flow stays on its path while a function of that is missing, and non
   it.receive(under, from_overlay(reply().build(), at_step(path + 1, 255)));
   CHECK(it.sent().empty());
   CHECK(it.new_drops() == "instance_missing 3");
+  const auto to_neighbour = packet_builder{}.ip("10.1.0.8", "10.1.0.7").udp(1, 2).build();
+  it.receive(host, to_neighbour);
+  it.receive_burst(host, {to_neighbour, request(51514, tcp_flag::ack).build()}); // nor by the way of the one before
+  CHECK(it.sent_flows() == std::vector<std::string>{"0 1>2", "0 1>2"});
   it.order(add_port{arm(in_arm, port_kind::vnf_in, "169.254.1.1/30", "169.254.1.2")});
   introduce(it, in_arm, "169.254.1.2", "169.254.1.1");
   it.order(set_path{whole});

@@ -6,8 +6,11 @@
 #include "dataplane/switch/stored_address.hpp"
 
 #include <chrono>
+#include <cstdio>
 #include <fstream>
 #include <utility>
+
+#include <fcntl.h>
 
 namespace glocal::dataplane {
 namespace {
@@ -69,6 +72,14 @@ std::shared_ptr<const eid_table> read_table(std::istream& in, std::uint64_t& sum
   return editor.table();
 }
 
+/// Not by a rename over it: ext4 sends the file to the disk then, ahead of the syncs of a store on the same machine.
+void replace(const std::filesystem::path& file, const std::filesystem::path& by, std::error_code& error) {
+  if (renameat2(AT_FDCWD, by.c_str(), AT_FDCWD, file.c_str(), RENAME_EXCHANGE) == 0)
+    std::filesystem::remove(by, error);
+  else
+    std::filesystem::rename(by, file, error);
+}
+
 } // namespace
 
 void write_eids(std::ostream& out, const eid_tables& tables) {
@@ -128,7 +139,7 @@ void eid_file::write(const eid_tables& tables) {
   write_eids(out, tables);
   out.close();
   if (out && !error)
-    std::filesystem::rename(aside, path_, error);
+    replace(path_, aside, error);
   const bool was_failing = std::exchange(is_failing_, !out || error);
   if (!is_failing_)
     return;
