@@ -334,6 +334,19 @@ TEST_CASE("an edge that is cut off moves nothing, whoever is last to fall silent
   CHECK(is_moved());
 }
 
+TEST_CASE("what a lease took with it is published again, also when the controller that held it is gone") {
+  world w;
+  w.publish_service();
+  start_prober(w, {"e1", 77});
+  w.pass(3s);
+  w.simulation.network().partition({{"e1"}, {"s1"}});
+  caf::anon_send_exit(w.e1.directory->find(edge_names::controller("e1")), caf::exit_reason::kill);
+  w.pass(30s);
+  w.simulation.network().heal();
+  w.pass(10s);
+  CHECK(w.execute(store::get_op{store::table::links, model::keys::link("e1", "dc")}).found);
+}
+
 TEST_CASE("an edge with another RLOC is sent to there while the first does not answer") {
   world w;
   w.put(store::table::instances, "fw-1", model::encode(model::vnf_instance{"fw-1", "firewall", "dc", rloc_of_dc}));

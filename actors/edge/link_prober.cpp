@@ -127,7 +127,8 @@ void link_prober::refresh_links() {
       while (taken.contains(slot))
         ++slot;
       if (slot >= dataplane::max_checks - gateways_.size())
-        return note_error("more than " + std::to_string(max_links) + " ways to edges: the others are not measured");
+        return note_error("more than " + std::to_string(max_links - gateways_.size()) +
+                          " ways to edges: the others are not measured");
       give_slot(way, slot);
       taken.insert(slot);
     }
