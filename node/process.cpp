@@ -115,6 +115,8 @@ expected<spawned, process_error> spawn(const command& what) {
   posix_spawn_file_actions_adddup2(&actions, log ? log.get() : errors.write.get(), 2);
   if (what.inherited >= 0)
     posix_spawn_file_actions_adddup2(&actions, what.inherited, 3);
+  // DPDK opens its own without O_CLOEXEC: a function would have the edge's packet sockets, and keep them open.
+  posix_spawn_file_actions_addclosefrom_np(&actions, what.inherited >= 0 ? 4 : 3);
   posix_spawnattr_t attributes;
   posix_spawnattr_init(&attributes);
   sigset_t none, all;

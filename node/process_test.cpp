@@ -22,6 +22,17 @@ TEST_CASE("arguments reach the program as they are, without a shell") {
   CHECK(done->output == "a b|$HOME|'||");
 }
 
+TEST_CASE("a command has no descriptor but those it is given") {
+  const int careless = ::dup(STDERR_FILENO), another = ::dup(STDERR_FILENO);
+  const auto open_in = [](int inherited) {
+    return run({.argv = {"sh", "-c", "ls /proc/$$/fd; :"}, .inherited = inherited}).value().output;
+  };
+  CHECK(open_in(-1) == "0\n1\n2\n");
+  CHECK(open_in(careless) == "0\n1\n2\n3\n");
+  ::close(careless);
+  ::close(another);
+}
+
 TEST_CASE("a program that does not exist is an error that names it") {
   const auto done = run({.argv = {"no-such-program-here", "x"}});
   REQUIRE_FALSE(done);
