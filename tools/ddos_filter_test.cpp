@@ -2,6 +2,7 @@
 
 #include "dataplane/capture/capture_file.hpp"
 #include "dataplane/dpdk/lcores.hpp"
+#include "dataplane/dpdk/memif_guard.hpp"
 #include "dataplane/wire/testing/packet_builder.hpp"
 #include "node/drivers/memif_driver.hpp"
 
@@ -9,6 +10,7 @@
 
 #include <chrono>
 #include <filesystem>
+#include <fstream>
 #include <thread>
 
 #include <unistd.h>
@@ -58,6 +60,13 @@ node::function_spec shield(const std::string& options, std::uint32_t index) {
   return out;
 }
 
+/// A process can start it once.
+eal& environment() {
+  static const auto started = eal::start({.name = "ddos-filter-test"});
+  REQUIRE(started.has_value());
+  return **started;
+}
+
 void order(southbound& edge, command what) {
   const auto until = std::chrono::steady_clock::now() + 5s;
   while (!edge.submit(command{what})) {
@@ -86,11 +95,9 @@ TEST_CASE("a flood's source is cut to its rate, others pass, and the process end
   const auto capture = directory / "flood.pcap";
   write_capture(capture, frames);
 
-  const auto environment = eal::start({.name = "ddos-filter-test"});
-  REQUIRE(environment.has_value());
   lcore_config config;
   config.tables.flows = 1024;
-  auto edge = lcores::start(**environment, config, [] {});
+  auto edge = lcores::start(environment(), config, [] {});
   REQUIRE(edge.has_value());
   auto& border = **edge;
   order(border, add_port{arm_port(in_arm, port_kind::vnf_in, function->in)});
@@ -116,6 +123,37 @@ TEST_CASE("a flood's source is cut to its rate, others pass, and the process end
   edge->reset();
   CHECK(driver.stop("shield").has_value());
   CHECK_FALSE(driver.alive("shield"));
+  std::filesystem::remove_all(directory);
+}
+
+TEST_CASE("the rings of a function that has ended stay until the edge's burst on them has") {
+  const auto directory = std::filesystem::temp_directory_path() / ("ddos-filter-test3-" + std::to_string(::getpid()));
+  const auto has_rings = [] {
+    std::ifstream maps{"/proc/self/maps"};
+    return std::string{std::istreambuf_iterator<char>{maps}, {}}.find("memif_region") != std::string::npos;
+  };
+  const auto becomes = [&](bool wanted, std::chrono::milliseconds patience) {
+    const auto until = std::chrono::steady_clock::now() + patience;
+    while (has_rings() != wanted && std::chrono::steady_clock::now() < until)
+      std::this_thread::sleep_for(1ms);
+    return has_rings() == wanted;
+  };
+  node::memif_driver driver{directory};
+  const auto function = driver.start(shield("--rate 0", 0));
+  REQUIRE(function.has_value());
+  lcore_config config;
+  config.tables.flows = 1024;
+  auto edge = lcores::start(environment(), config, [] {});
+  REQUIRE(edge.has_value());
+  order(**edge, add_port{arm_port(in_arm, port_kind::vnf_in, function->in)});
+  REQUIRE(becomes(true, 20s));
+  {
+    const memif_guard burst{0, memif_guard::way::tx}; // DPDK's first port; the lcore sends nothing there
+    REQUIRE(driver.stop("shield").has_value());
+    CHECK_FALSE(becomes(false, 300ms));
+  }
+  CHECK(becomes(false, 20s));
+  edge->reset();
   std::filesystem::remove_all(directory);
 }
 

@@ -129,7 +129,7 @@ bool lcore_loop::receive(rx_queue& from) noexcept {
   if (from.unannounced.any())
     announce(from);
   std::array<rte_mbuf*, rx_burst_packets> buffers;
-  const auto count = rte_eth_rx_burst(from.ethdev, from.queue, buffers.data(), rx_burst_packets);
+  const auto count = receive_burst(from.ethdev, from.queue, buffers);
   note_burst(from, count);
   if (count == 0)
     return false;

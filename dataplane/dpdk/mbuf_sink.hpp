@@ -3,6 +3,7 @@
 //
 // Invariant: packets have one segment. Threading: one thread, the lcore. Private to this folder: includes DPDK.
 
+#include "dataplane/dpdk/memif_guard.hpp"
 #include "dataplane/dpdk/port.hpp"
 #include "dataplane/switch/port_config.hpp"
 #include "dataplane/switch/tx_sink.hpp"
@@ -26,6 +27,13 @@ namespace glocal::dataplane {
           .headroom = rte_pktmbuf_headroom(buffer),
           .tailroom = rte_pktmbuf_tailroom(buffer),
           .in_port = in_port};
+}
+
+/// As rte_eth_rx_burst().
+[[nodiscard]] inline std::uint16_t receive_burst(std::uint16_t ethdev, std::uint16_t queue,
+                                                 std::span<rte_mbuf*> out) noexcept {
+  const memif_guard guard{ethdev, memif_guard::way::rx};
+  return rte_eth_rx_burst(ethdev, queue, out.data(), static_cast<std::uint16_t>(out.size()));
 }
 
 /// The packets of a burst. Of 64, to clear what is about to be written took two percent of their time.
@@ -75,6 +83,7 @@ public:
     if (way.ethdev == no_ethdev)
       return 0;
     const lock turn{way.shared};
+    const memif_guard guard{way.ethdev, memif_guard::way::tx};
     std::array<rte_mbuf*, 64> out;
     std::size_t sent = 0;
     while (sent < burst.size()) {

@@ -2,7 +2,9 @@
 
 #include "base/hash.hpp"
 #include "base/log.hpp"
+#include "dataplane/dpdk/memif_guard.hpp"
 #include "dataplane/dpdk/without_fanout.hpp"
+#include "dataplane/switch/port_config.hpp"
 
 #include <rte_dev.h>
 #include <rte_errno.h>
@@ -23,6 +25,8 @@
 #include <sys/socket.h>
 
 namespace glocal::dataplane {
+
+static_assert(max_devices <= RTE_MAX_ETHPORTS);
 namespace {
 
 /// Frames a ring holds: what 20 TCP connections send at 100 kpps while the lcore waits 20 ms for a core. With 512,
@@ -124,6 +128,10 @@ expected<std::unique_ptr<port>, port_open_error> port::open(port_id id, const st
   std::unique_ptr<port> made{new port{id, name, driver == "tap", driver == "pci"}};
   // A card is there since the start, unless it was closed.
   const bool is_there = made->is_card_ && rte_eth_dev_get_port_by_name(name.c_str(), &made->ethdev_) == 0;
+  if (!is_there && rte_eth_dev_count_total() >= max_devices)
+    return failure(port_open_error::code::driver_refused, "device \"" + device + "\" is one more than the " +
+                                                              std::to_string(max_devices) +
+                                                              " that DPDK has room for; a function takes two");
   if (const int error =
           is_there ? 0 : rte_eal_hotplug_add(made->is_card_ ? "pci" : "vdev", name.c_str(), arguments.c_str());
       error != 0)
@@ -176,12 +184,15 @@ int port::start(std::size_t lcores, rte_mempool& buffers, std::uint16_t mtu) {
   rte_eth_dev_info about{};
   if (rte_eth_dev_get_port_by_name(name_.c_str(), &ethdev_) != 0 || rte_eth_dev_info_get(ethdev_, &about) != 0)
     return -ENODEV;
+  if (ethdev_ >= max_devices) // of a DPDK that was built for more
+    return -ENOSPC;
   if (is_card_) {
     rte_eth_dev_owner owner{0, "glocal"};
     if (rte_eth_dev_owner_new(&owner.id) != 0 || rte_eth_dev_owner_set(ethdev_, &owner) != 0)
       return -EBUSY; // another port has it
     is_plugged_ = true;
   }
+  memif_guard::set_up(ethdev_, std::string_view{about.driver_name} == "net_memif");
   lcores_ = lcores;
   // A tap's queues each want an interrupt and a signal of their own; the software stage spreads what comes by one.
   const bool spreads = lcores > 1 && !is_tap_ && (about.flow_type_rss_offloads & RTE_ETH_RSS_IP) != 0 &&

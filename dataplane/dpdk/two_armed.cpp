@@ -69,7 +69,7 @@ bool two_armed::run(const decision& lets_pass, const std::function<void()>& is_r
     for (port_id arm = 0; arm < 2; ++arm) {
       std::array<rte_mbuf*, burst> came;
       std::array<packet, burst> going;
-      const auto count = rte_eth_rx_burst(ports[arm]->ethdev(), 0, came.data(), burst);
+      const auto count = receive_burst(ports[arm]->ethdev(), 0, came);
       const auto now = now_ns();
       const auto& other = arms_[1 - arm];
       std::size_t left = 0;

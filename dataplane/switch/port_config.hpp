@@ -24,6 +24,9 @@ inline constexpr std::uint32_t max_tenant = 0xff'ffff;
 /// IEEE 802.1Q table 9-2: 0 and 4095 are reserved.
 inline constexpr std::uint16_t max_vlan = 4094;
 
+/// Devices that the ports of an edge are on: RTE_MAX_ETHPORTS, as DPDK is built by default.
+inline constexpr std::size_t max_devices = 32;
+
 /// "No port": the input of an overlay arrival, the target of an unresolved route.
 inline constexpr port_id no_port = 0xffff;
 
@@ -57,6 +60,8 @@ struct port_config {
   std::vector<ip_prefix> roaming;
   /// VNF arms: the address of the function's interface, next hop of everything sent into this arm.
   std::optional<ip_address> peer_v4, peer_v6;
+  /// VNF arms: the function was made by this process, so it is not the one that a former process had at this id.
+  bool is_new_function = false;
 
   /// Longest IP packet this port carries, in bytes, without the Ethernet header.
   std::uint16_t mtu = 1500;

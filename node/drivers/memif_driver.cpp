@@ -18,9 +18,9 @@ constexpr auto start_patience = 20s;
 constexpr auto stop_patience = 5s;
 
 /// $0: files of the instance; $1: the class's command; then its arms. Says the process id once the function is ready,
-/// and nothing when it ended before.
+/// and nothing when it ended before. The pipe is this start's own: the end of the last process may be told late.
 constexpr const char* launch = R"(
-ready=$0.ready; command=$1; shift
+ready=$0.$$.ready; command=$1; shift
 rm -f "$ready"; mkfifo -m 600 "$ready" || exit 1
 ( setsid sh -c "exec $command \"\$@\"" function "$@" --ready "$ready" </dev/null >>"$0.log" 2>&1
   [ -p "$ready" ] && echo >"$ready" ) >/dev/null 2>&1 &
