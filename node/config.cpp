@@ -2,7 +2,10 @@
 
 #include "base/hash.hpp"
 
+#include "dataplane/switch/port_config.hpp"
+
 #include <algorithm>
+#include <set>
 
 namespace glocal::node {
 namespace {
@@ -74,6 +77,28 @@ bool node_config::uses_real_devices() const noexcept {
   const auto ports = underlay_ports();
   return std::any_of(ports.begin(), ports.end(), [](const auto* port) { return !port->interface.empty(); }) ||
          std::any_of(attachments.begin(), attachments.end(), [](const auto& one) { return !one.interface.empty(); });
+}
+
+std::size_t node_config::devices() const {
+  std::set<std::string_view> named;
+  std::size_t made = 0;
+  const auto count = [&](const auto& port) {
+    if (port.interface.empty())
+      ++made;
+    else
+      named.insert(port.interface);
+  };
+  for (const auto* port : underlay_ports())
+    count(*port);
+  std::ranges::for_each(attachments, count);
+  return made + named.size();
+}
+
+std::size_t node_config::most_instances() const {
+  const auto left = [](std::size_t most, std::size_t taken) { return most - std::min(most, taken); };
+  return std::min(left(dataplane::max_devices, devices()),
+                  left(dataplane::max_ports, underlay_ports().size() + attachments.size())) /
+         2;
 }
 
 std::vector<const underlay_port*> node_config::underlay_ports() const {

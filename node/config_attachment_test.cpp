@@ -63,4 +63,35 @@ nodes:
   CHECK_THAT(errors_of(card + "', vlan: 7", card + ",a=1', vlan: 8"), Catch::Contains("another port has this card as"));
 }
 
+TEST_CASE("an edge has no more devices than DPDK has room for, with those of its instances") {
+  const auto errors_of = [](int attachments, bool is_trunk, int instances) {
+    std::string text = R"(cluster: lab
+management: 10.255.0.0/24
+underlay: {routers: [north]}
+vnf_classes: [{name: firewall}]
+nodes:
+  - name: west
+    roles: [edge, store, mano]
+    control: 10.255.0.1:7400
+    underlay: {router: north, rloc: 172.16.1.2/30, gateway: 172.16.1.1}
+    attachments:
+)";
+    for (int i = 1; i <= attachments; ++i) {
+      const auto number = std::to_string(i);
+      text += "      - {name: a" + number + ", gateway: 10." + number + ".0.1/24, interface: eth" +
+              (is_trunk ? "1, vlan: " : "") + number + "}\n";
+    }
+    for (int i = 0; i < instances; ++i)
+      text += (i == 0 ? "instances:\n  - {name: fw-" : "  - {name: fw-") + std::to_string(i) +
+              ", class: firewall, node: west}\n";
+    const auto loaded = load_cluster(text, "lab.yaml");
+    return loaded ? "" : to_string(loaded.error().front());
+  };
+  CHECK(errors_of(31, false, 0).empty());
+  CHECK_THAT(errors_of(32, false, 0), Catch::Contains("33 devices, and an edge has at most 32"));
+  CHECK(errors_of(100, true, 15).empty());
+  CHECK_THAT(errors_of(100, true, 16), Catch::Contains("has room for 15 instances"));
+  CHECK_THAT(errors_of(250, true, 3), Catch::Contains("has room for 2 instances"));
+}
+
 } // namespace glocal::node

@@ -403,6 +403,11 @@ private:
       report_.error({"nodes", i, "attachments"},
                     std::to_string(count) + " ports, and an edge has at most " + std::to_string(dataplane::max_ports),
                     "give some to another edge; each VNF instance here takes two more");
+    else if (node.devices() > dataplane::max_devices)
+      report_.error({"nodes", i, "attachments"},
+                    std::to_string(node.devices()) + " devices, and an edge has at most " +
+                        std::to_string(dataplane::max_devices),
+                    "make some VLANs of one device; each VNF instance here takes two more");
     std::map<std::pair<std::string_view, std::uint16_t>, std::string> owners;
     std::map<std::string_view, std::string_view> spellings;
     const auto claim_link = [&](const auto& port, std::string owner, yaml_path at) {
@@ -426,6 +431,7 @@ private:
   }
 
   void check_instances() {
+    std::map<std::string_view, std::size_t> hosted;
     for (std::size_t i = 0; i < config_.instances.size(); ++i) {
       const auto& instance = config_.instances[i];
       refers(classes_, instance.vnf_class, {"instances", i, "class"}, "VNF class");
@@ -435,6 +441,12 @@ private:
       if (!node.has(role::edge) && !node.roles.empty())
         report_.error({"instances", i, "node"}, "node " + quoted(node.name) + " is no edge",
                       "VNF instances run at edges");
+      else if (hosted[node.name]++ == node.most_instances())
+        report_.error({"instances", i, "node"},
+                      "edge " + quoted(node.name) + " has room for " + std::to_string(node.most_instances()) +
+                          " instances",
+                      "each takes two of its " + std::to_string(dataplane::max_devices) + " devices and " +
+                          std::to_string(dataplane::max_ports) + " ports; give this one to another edge");
     }
   }
 

@@ -16,7 +16,7 @@ std::set<std::string> taken_names(const cluster_config& config) {
 actors::mano_settings mano_settings_of(const cluster_config& config) {
   actors::mano_settings out{config.services, config.vnf_classes, config.instances};
   for (const auto* edge : config.nodes_with(role::edge))
-    out.nodes.push_back({edge->name, edge->underlay->rloc.address, edge->resources});
+    out.nodes.push_back({edge->name, edge->underlay->rloc.address, edge->resources, true, edge->most_instances()});
   out.reserved = taken_names(config);
   return out;
 }

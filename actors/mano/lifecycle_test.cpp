@@ -127,6 +127,9 @@ TEST_CASE("a new instance goes where there is room, away from its like, to the e
   model::vnf_instance coming{"1", "big", "c", {}};
   coming.next_node = "a";
   CHECK(place_of(big, {coming}) == "b");
+  nodes[0].most_instances = 1;
+  CHECK(place_of(big, {}) == "a");
+  CHECK(place_of(big, {{"1", "small", "a", {}}}) == "b");
   nodes[0].is_up = false;
   CHECK(place_of(big, {}) == "b");
   CHECK(place(big, {}, {}, classes) == nullptr);

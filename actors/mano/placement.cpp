@@ -38,18 +38,18 @@ double fullness(const host_node& node, const model::vnf_class& vnf_class,
 
 } // namespace
 
-bool has_room(const host_node& node, const model::vnf_class& vnf_class, std::span<const model::vnf_instance> instances,
-              class_list classes) {
-  return fullness(node, vnf_class, instances, classes) <= 1;
-}
-
 const host_node* place(const model::vnf_class& vnf_class, std::span<const host_node> nodes,
                        std::span<const model::vnf_instance> instances, class_list classes) {
   const host_node* best = nullptr;
   std::tuple<std::ptrdiff_t, double, std::string_view> least;
   for (const auto& node : nodes) {
     const auto full = fullness(node, vnf_class, instances, classes);
-    if (!node.is_up || full > 1)
+    // One that has left has its ports until it is retired.
+    const auto with_ports = std::ranges::count_if(instances, [&](const auto& each) {
+      return each.node == node.name || each.next_node == node.name ||
+             std::ranges::count(each.former_nodes, node.name) > 0;
+    });
+    if (!node.is_up || full > 1 || static_cast<std::size_t>(with_ports) >= node.most_instances)
       continue;
     const auto alike = std::count_if(instances.begin(), instances.end(), [&](const auto& each) {
       return each.vnf_class == vnf_class.name && (each.node == node.name || each.next_node == node.name);

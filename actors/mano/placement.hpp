@@ -20,6 +20,8 @@ struct host_node {
   model::vnf_resources resources{};
   /// Reached now.
   bool is_up = true;
+  /// That its switch has ports for.
+  std::size_t most_instances = SIZE_MAX;
 };
 
 /// What instances of each class take, by the class's name.
@@ -29,9 +31,5 @@ using class_list = std::span<const model::vnf_class>;
 /// Cost: O(nodes * instances).
 [[nodiscard]] const host_node* place(const model::vnf_class& vnf_class, std::span<const host_node> nodes,
                                      std::span<const model::vnf_instance> instances, class_list classes);
-
-/// Whether `node` has room for one more.
-[[nodiscard]] bool has_room(const host_node& node, const model::vnf_class& vnf_class,
-                            std::span<const model::vnf_instance> instances, class_list classes);
 
 } // namespace glocal::mano
