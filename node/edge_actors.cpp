@@ -69,6 +69,7 @@ std::vector<runtime::child_spec> edge_children(edge_surroundings in) {
     // The rest is for those that are being asked about.
     settings.most_paths = here->config.flow.paths - here->config.flow.paths / 8;
     settings.attachments = here->ports.attachments;
+    settings.most_visitors = here->config.flow.neighbours;
     settings.decision_deadline = here->config.flow.hold_timeout;
     settings.traces = here->traces;
     settings.accounts = here->accounts;
@@ -85,6 +86,7 @@ std::vector<runtime::child_spec> edge_children(edge_surroundings in) {
     settings.idle_timeout = here->config.flow.idle_timeout;
     settings.decision_deadline = here->config.flow.hold_timeout;
     settings.traces = here->traces;
+    settings.left_rows = here->left_rows;
     settings.rloc = here->self.underlay->rloc.address;
     for (const auto& attachment : here->self.attachments)
       for (const auto& prefix : attachment.prefixes)

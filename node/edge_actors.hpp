@@ -1,6 +1,7 @@
 #pragma once
 // The actors of one edge, as its cluster file wants them: the same on a running node and in a replay.
 
+#include "actors/edge/left_rows.hpp"
 #include "actors/edge/path_accounts.hpp"
 #include "actors/edge/talkers.hpp"
 #include "actors/edge/trace_book.hpp"
@@ -30,11 +31,12 @@ struct edge_surroundings {
   /// The node's store client, asked for when an actor is made: it may have been restarted.
   std::function<caf::actor()> client;
   std::shared_ptr<runtime::directory> directory;
-  /// These four outlive a restart of all of the edge's actors, as its switch and its functions do.
+  /// These outlive a restart of all of the edge's actors, as its switch and its functions do.
   std::shared_ptr<actors::trace_book> traces;
   std::shared_ptr<actors::path_accounts> accounts = std::make_shared<actors::path_accounts>();
   std::shared_ptr<actors::talkers> talkers = std::make_shared<actors::talkers>();
   std::shared_ptr<actors::hosted_instances> hosted = std::make_shared<actors::hosted_instances>();
+  std::shared_ptr<actors::left_rows> left_rows = std::make_shared<actors::left_rows>();
   /// Off where nothing blocks and time is virtual.
   bool detached_driver = true;
   /// Off where functions and the other edges' switches are imagined.

@@ -62,7 +62,7 @@ edge_ports edge_ports_of(const cluster_config& config, const node_config& self) 
     port.tenant = attachment.tenant;
     port.mtu = attachment.mtu;
     port.roaming = roaming_at(config, attachment);
-    out.attachments.push_back({port.id, attachment.tenant, attachment.prefixes});
+    out.attachments.push_back({port.id, attachment.tenant, attachment.prefixes, attachment.name});
     out.ports.push_back(std::move(port));
   }
   for (auto& port : out.ports)

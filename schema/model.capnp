@@ -195,6 +195,8 @@ struct EidMapping {
   tenant @3 :UInt32;
   registration @4 :LispRegistration;
   # Absent: an edge's own.
+  attachment @5 :Text;
+  # Of a host that has roamed: where at that node it is.
 }
 
 struct LispRegistration {

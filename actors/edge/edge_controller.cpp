@@ -25,16 +25,20 @@ constexpr std::chrono::milliseconds grant_pause{500};
 /// Three renewals per ttl: two may be lost.
 constexpr int renewals_per_ttl = 3;
 
+/// Of further visitors, the next packets ask again.
+constexpr std::size_t max_welcomed_at_once = 16'384;
+
 } // namespace
 
 edge_controller::edge_controller(caf::actor_config& config, edge_controller_settings settings, caf::actor supervisor,
                                  caf::actor store_client, std::shared_ptr<runtime::directory> directory)
     : observed_actor{config, "edge controller", edge_names::controller(settings.node)}, settings_{std::move(settings)},
       supervisor_{std::move(supervisor)}, store_client_{store_client}, directory_{std::move(directory)},
-      store_{*this, std::move(store_client)}, eid_lease_{hash_text("EIDs", settings_.lease) | 1} {
+      store_{*this, std::move(store_client)}, eid_lease_{hash_text("EIDs", settings_.lease) | 1},
+      visitor_lease_{hash_text("visitors of " + settings_.node, 0) | 1} {
   for (const auto& mapping : settings_.mappings)
     mappings_.emplace(model::keys::mapping(mapping.tenant, mapping.eid), mapping);
-  lose_mappings_on(eid_lease_);
+  lose_mappings_on(eid_lease_.id);
 }
 
 caf::behavior edge_controller::make_behavior() {
@@ -44,7 +48,7 @@ caf::behavior edge_controller::make_behavior() {
       [this](runtime::tick_atom) { lease_held_ ? renew_lease() : grant_lease(); },
       [this](caf::update_atom) { reconcile(); },
       [this](const agent_started&) { bind(); },
-      [this](const visitor_news& host) { host.is_here ? welcome(host) : bid_farewell(host); },
+      [this](const visitor_news& host) { welcome(host); },
       [this](const mapping_news& news) { publish(news); },
   }
       .or_else(store_.handler());
@@ -87,28 +91,37 @@ void edge_controller::renew_lease() {
 /// Whether an edge forwards is for the data plane to say: one that is merely cut off from the store keeps its EIDs, or
 /// its connections would stop though all their packets get through.
 void edge_controller::keep_eids() {
-  if (eids_renewed_ && clock().now() - *eids_renewed_ < eid_ttl / renewals_per_ttl)
-    return publish_mappings();
-  const auto answered = [this](const expected<void, store::store_error>& done) {
-    if (done) {
-      eids_renewed_ = clock().now();
-      return publish_mappings();
-    }
-    if (!eids_renewed_ || done.error() != store::store_error::no_such_lease)
-      return; // the next renewal tries again
-    eids_renewed_.reset();
-    lose_mappings_on(eid_lease_);
-    keep_eids();
+  keep(visitor_lease_);
+  keep(eid_lease_);
+}
+
+void edge_controller::keep(lasting_lease& lease) {
+  const auto go_on = [this, &lease] {
+    if (&lease == &eid_lease_)
+      publish_mappings();
   };
-  if (eids_renewed_)
-    store_.renew_lease(eid_lease_, answered);
+  if (lease.renewed && clock().now() - *lease.renewed < eid_ttl / renewals_per_ttl)
+    return go_on();
+  const auto answered = [this, &lease, go_on](const expected<void, store::store_error>& done) {
+    if (done) {
+      lease.renewed = clock().now();
+      return go_on();
+    }
+    if (!lease.renewed || done.error() != store::store_error::no_such_lease)
+      return; // the next renewal tries again
+    lease.renewed.reset();
+    lose_mappings_on(lease.id);
+    keep(lease);
+  };
+  if (lease.renewed)
+    store_.renew_lease(lease.id, answered);
   else
-    store_.grant_lease(eid_lease_, eid_ttl, answered);
+    store_.grant_lease(lease.id, eid_ttl, answered);
 }
 
 /// What the xTR found out elsewhere is asked for again; what is attached here is known to nobody else.
 store::lease_id edge_controller::lease_of(const model::eid_mapping& mapping) const noexcept {
-  return mapping.registration ? settings_.lease : eid_lease_;
+  return mapping.registration ? settings_.lease : eid_lease_.id;
 }
 
 void edge_controller::lose_mappings_on(store::lease_id lease) {
@@ -144,21 +157,20 @@ void edge_controller::publish_mappings() {
   });
 }
 
-/// Its address is an EID like all others, with another locator from now on: identity apart from location.
+/// Its address is an EID like all others, with another locator from now on: identity apart from location. The row is
+/// all that is known of it, and is never written again: the host may be elsewhere by then. Its next packet asks anew.
 void edge_controller::welcome(const visitor_news& host) {
-  const model::eid_mapping here{host.tenant, ip_prefix::make(host.address, host.address.bits()), settings_.node,
-                                settings_.rloc};
-  auto key = model::keys::mapping(here.tenant, here.eid);
-  mappings_.insert_or_assign(key, here);
-  store_.put(store::table::mappings, std::move(key), model::encode(here), eid_lease_,
-             [this](const expected<store::op_result, store::store_error>& done) {
+  const auto eid = ip_prefix::make(host.address, host.address.bits());
+  const model::eid_mapping here{host.tenant, eid, settings_.node, settings_.rloc, std::nullopt, host.attachment};
+  const auto key = model::keys::mapping(here.tenant, here.eid);
+  if (welcoming_.size() >= max_welcomed_at_once || !welcoming_.insert(key).second)
+    return;
+  store_.put(store::table::mappings, key, model::encode(here), visitor_lease_.id,
+             [this, key](const expected<store::op_result, store::store_error>& done) {
+               welcoming_.erase(key);
                if (!done || !done->ok())
                  note_error("a visitor's mapping was not published; its next packet asks again");
              });
-}
-
-void edge_controller::bid_farewell(const visitor_news& host) {
-  mappings_.erase(model::keys::mapping(host.tenant, ip_prefix::make(host.address, host.address.bits())));
 }
 
 /// What the xTR found out is the edge's to publish, as long as the edge lives.
@@ -259,6 +271,8 @@ void edge_controller::start_module(const std::string& name, const service_bindin
   settings.flow_capacity = settings_.flow_capacity;
   settings.seed = hash_text(settings_.node, settings_.lease);
   settings.traces = settings_.traces;
+  settings.left_rows = settings_.left_rows;
+  settings_.left_rows->open(name);
   runtime::child_spec spec;
   spec.name = edge_names::service_module(settings_.node, name);
   spec.registered_as = spec.name;
@@ -273,6 +287,7 @@ void edge_controller::start_module(const std::string& name, const service_bindin
 }
 
 void edge_controller::stop_module(const std::string& name) {
+  settings_.left_rows->close(name);
   request(supervisor_, runtime::default_timeout, runtime::stop_child_atom_v,
           edge_names::service_module(settings_.node, name))
       .then([](caf::unit_t) {}, [](const caf::error&) {});

@@ -4,6 +4,7 @@
 // Everything the edge publishes hangs on one lease that is renewed as one (DESIGN section 3). When the lease was lost
 // all of it is published again. Service modules follow the catalogue: the MANO need not be there for an edge to start.
 
+#include "actors/edge/left_rows.hpp"
 #include "actors/edge/messages.hpp"
 #include "actors/store/actor_store.hpp"
 #include "runtime/directory.hpp"
@@ -31,6 +32,7 @@ struct edge_controller_settings {
   std::size_t flow_capacity = 0;
   /// Of the service modules.
   std::shared_ptr<trace_book> traces = std::make_shared<trace_book>();
+  std::shared_ptr<actors::left_rows> left_rows = std::make_shared<actors::left_rows>();
   /// The EIDs attached here, and where hosts are that appear here.
   std::vector<model::eid_mapping> mappings;
   ip_address rloc;
@@ -46,16 +48,23 @@ public:
   [[nodiscard]] runtime::state_entries state_summary() const override;
 
 private:
+  /// One of `eid_ttl`.
+  struct lasting_lease {
+    store::lease_id id = 0;
+    /// Last; none while it is not held.
+    std::optional<std::chrono::steady_clock::time_point> renewed{};
+  };
+
   void grant_lease();
   void renew_lease();
   void keep_eids();
+  void keep(lasting_lease& lease);
   void lose_mappings_on(store::lease_id lease);
   void publish_mappings();
   [[nodiscard]] store::lease_id lease_of(const model::eid_mapping& mapping) const noexcept;
   void tell_lease_regained();
   void publish(const mapping_news& news);
   void welcome(const visitor_news& host);
-  void bid_farewell(const visitor_news& host);
 
   void watch_catalogue();
   void reconcile();
@@ -68,13 +77,14 @@ private:
   const std::shared_ptr<runtime::directory> directory_;
   actor_store store_;
 
-  /// By key: of what is attached, of visitors, and of what the xTR found out. And those that the store may lack.
+  /// By key: of what is attached, and of what the xTR found out. And those that the store may lack.
   std::map<std::string, model::eid_mapping> mappings_;
   std::set<std::string> unpublished_;
   bool lease_held_ = false, is_publishing_ = false, catalogue_live_ = false, is_reconciled_ = false;
-  const store::lease_id eid_lease_;
-  /// Last; none while it is not held.
-  std::optional<std::chrono::steady_clock::time_point> eids_renewed_;
+  /// Of what is attached: this process's, as the next may have other attachments. Of visitors: the edge's.
+  lasting_lease eid_lease_, visitor_lease_;
+  /// Keys of visitors' rows that are on their way to the store.
+  std::set<std::string> welcoming_;
   /// Times the lease ran out.
   std::uint64_t leases_lost_ = 0;
   std::map<std::string, model::service> services_;

@@ -8,20 +8,59 @@ using namespace glocal;
 using namespace glocal::actors;
 using namespace glocal::actors::testing;
 
+namespace {
+
+const auto host = parse_prefix("10.2.0.7/32").value();
+
+dataplane::eid_route route_to(world& w, const ip_address& address = host.address) {
+  const auto* found = w.fast_path.all<dataplane::set_mappings>().back().table->lookup(0, address);
+  return found != nullptr ? *found : dataplane::eid_route{};
+}
+
+} // namespace
+
 TEST_CASE("a visitor is local from when the store says so until it says otherwise") {
   world w;
-  const auto host = parse_prefix("10.2.0.7/32").value();
-  const auto route = [&] {
-    const auto* found = w.fast_path.all<dataplane::set_mappings>().back().table->lookup(0, host.address);
-    return found != nullptr ? *found : dataplane::eid_route{};
-  };
   w.tell(dataplane::host_appeared{1, 0, host.address});
-  CHECK(route().port == 1);
+  CHECK(route_to(w).port == 1);
   w.tell(dataplane::host_appeared{2, 0, host.address});
-  CHECK(route().port == 2);
+  const auto first = route_to(w);
+  CHECK(first.port == 2);
   w.put(store::table::mappings, model::keys::mapping(0, host),
         model::encode(model::eid_mapping{0, host, "dc", rloc_of_dc}));
-  CHECK(route() == dataplane::eid_route{0, host, dataplane::no_port, rloc_of_dc});
+  CHECK(route_to(w) == dataplane::eid_route{0, host, dataplane::no_port, rloc_of_dc});
+  w.tell(dataplane::host_appeared{2, 0, host.address});
+  CHECK(route_to(w).port == 2);
+  CHECK(route_to(w).stay != first.stay);
+}
+
+TEST_CASE("a visitor that says nothing is still reached when the edge's actors have started again") {
+  world w;
+  w.tell(dataplane::host_appeared{2, 0, host.address});
+  const auto before = route_to(w);
+  for (const auto& name : {edge_names::controller("e1"), edge_names::switch_agent("e1")}) {
+    caf::anon_send_exit(w.e1.directory->find(name), caf::exit_reason::kill);
+    w.pass(1s);
+  }
+  CHECK(route_to(w) == before);
+}
+
+TEST_CASE("of too many visitors the first is forgotten, until it sends again") {
+  world w;
+  const auto visitor = [](std::uint32_t number) { return ip_address::v4(0x0a02'0000 + number); };
+  const auto here = [&] {
+    std::string out;
+    for (std::uint32_t i = 1; i <= 4; ++i)
+      out += route_to(w, visitor(i)).is_local() ? std::to_string(i) : "";
+    return out;
+  };
+  for (std::uint32_t i = 1; i <= 4; ++i)
+    w.tell(dataplane::host_appeared{2, 0, visitor(i)});
+  w.pass(1s);
+  CHECK(here() == "234");
+  w.tell(dataplane::host_appeared{2, 0, visitor(1)});
+  w.pass(1s);
+  CHECK(here() == "134");
 }
 
 TEST_CASE("a switch that was too far behind for more commands still hears where EIDs are, and whom to trust") {

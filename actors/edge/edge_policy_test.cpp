@@ -1,4 +1,5 @@
 // How a service module follows the state its policy decides from: the edge's hand of a large class, and links.
+#include "actors/edge/chain_chooser.hpp"
 #include "actors/edge/edge_world_test.hpp"
 #include "actors/policy/deal.hpp"
 
@@ -81,4 +82,16 @@ TEST_CASE("measured links reach a policy that weighs them") {
   measure("dc2", 60'000);
   measure("dc1", 40'000);
   CHECK(decided(w) == "near");
+}
+
+TEST_CASE("a chain whose paths were all steered to other instances gets a new one") {
+  world w;
+  w.publish_service();
+  auto id = first_path_id("web", {"fw-1"});
+  for (int steered = 0; steered < 20; ++steered, id = next_path_id(id))
+    w.put(store::table::paths, model::keys::path(id), model::encode(model::service_path{id, "web", {"fw-2"}}));
+  w.pass(1s);
+  w.raise(connection);
+  CHECK(w.fast_path.all<dataplane::refuse>().empty());
+  CHECK(w.published(connection).value().path == id);
 }

@@ -167,3 +167,11 @@ TEST_CASE("a path that the switch has from before follows its instances, also wh
   w.pass(10s);
   CHECK(w.fast_path.all<dataplane::set_path>().size() == 1);
 }
+
+TEST_CASE("a new switch agent is asked for the flows again") {
+  world w;
+  w.publish_service();
+  caf::anon_send_exit(w.e1.directory->find(edge_names::switch_agent("e1")), caf::exit_reason::kill);
+  w.pass(1s);
+  CHECK(w.fast_path.all<dataplane::list_flows>().size() == 1);
+}

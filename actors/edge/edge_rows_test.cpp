@@ -95,3 +95,88 @@ TEST_CASE("the end of a flow leaves another edge's row alone") {
   w.pass(1s);
   CHECK(w.published(second));
 }
+
+TEST_CASE("the row of a flow follows its initiator, and keeps its path") {
+  world_with_flow w;
+  const auto key = model::keys::flow(0, w.end.forward);
+  model::flow_record theirs{"web", "e2", w.end.path, w.end.forward, 0};
+  SECTION("back to where it was decided") {}
+  SECTION("to another edge") {
+    w.tell(w.end);
+  }
+  SECTION("to one that had it on another path") {
+    theirs.path += 2;
+    w.put(store::table::paths, model::keys::path(theirs.path),
+          model::encode(model::service_path{theirs.path, "web", {"fw-1"}}));
+  }
+  w.put(store::table::flows, key, model::encode(theirs));
+  w.fast_path.orders.clear();
+  w.tell(dataplane::flow_listed{0, w.end.forward, w.end.path, true});
+  w.pass(1s);
+  CHECK(w.published(first) == model::flow_record{"web", "e1", theirs.path, w.end.forward, 0});
+  CHECK(w.execute(store::get_op{store::table::flows, key}).found->lease == 77);
+  const auto installed = w.fast_path.all<dataplane::install_flow>();
+  REQUIRE_FALSE(installed.empty());
+  CHECK((installed.back().owner && installed.back().path == theirs.path));
+
+  w.tell(w.end);
+  CHECK_FALSE(w.published(first));
+}
+
+TEST_CASE("the edge that an initiator has left leaves the row to the next") {
+  world_with_flow w;
+  w.tell(dataplane::flow_listed{0, w.end.forward, w.end.path, true});
+  const model::flow_record theirs{"web", "e2", w.end.path, w.end.forward, 0};
+  w.put(store::table::flows, model::keys::flow(0, w.end.forward), model::encode(theirs));
+  SECTION("when it publishes all again") {
+    caf::anon_send(w.e1.directory->find(edge_names::service_module("e1", "web")), lease_regained{});
+    w.pass(1s);
+  }
+  SECTION("when the flow ends here") {
+    w.tell(w.end);
+  }
+  CHECK(w.published(first) == theirs);
+}
+
+TEST_CASE("a module erases the rows that the one before it has left, and none of a flow that goes on") {
+  world_with_flow w;
+  const auto replace = [&] {
+    caf::anon_send_exit(w.e1.directory->find(edge_names::service_module("e1", "web")), caf::exit_reason::kill);
+    w.pass(10ms);
+  };
+  auto end = w.end;
+  end.forward = parse_five_tuple(second).value();
+  SECTION("whose publication was under way") {
+    w.mute("s1", [&] { w.raise(second), replace(); });
+  }
+  SECTION("whose erasure was") {
+    w.raise(second);
+    w.mute("e1", [&] { w.tell(end), replace(); });
+  }
+  SECTION("whose end nobody heard of, also of two modules ago") {
+    w.raise(second);
+    replace();
+    w.pass(1s);
+    replace();
+  }
+  w.pass(2s);
+  const auto row = [&] {
+    return w.execute(store::get_op{store::table::flows, model::keys::flow(0, w.end.forward)}).found;
+  };
+  const auto before = row().value().version;
+  w.tell(dataplane::flow_listed{0, w.end.forward, w.end.path});
+  w.pass(15s);
+  CHECK_FALSE(w.published(second));
+  CHECK(row().value().version == before);
+}
+
+TEST_CASE("a write that was given up and arrives after its erasure leaves no row") {
+  world_with_flow w;
+  w.mute("e1", [&] { w.raise(second); });
+  w.pass(4s);
+  const auto tuple = parse_five_tuple(second).value();
+  w.put(store::table::flows, model::keys::flow(0, tuple),
+        model::encode(model::flow_record{"web", "e1", w.end.path, tuple, 0}));
+  w.pass(10s);
+  CHECK_FALSE(w.published(second));
+}

@@ -47,6 +47,7 @@ struct attachment_view {
   dataplane::port_id port = dataplane::no_port;
   model::tenant_id tenant = 0;
   std::vector<ip_prefix> prefixes;
+  std::string name{};
 };
 
 struct arm_ports {

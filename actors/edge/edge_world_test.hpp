@@ -159,7 +159,8 @@ struct world {
     controller.mappings = {{0, *parse_prefix("10.1.0.0/24"), "e1", rloc_of_e1}};
     switch_agent_settings agent;
     agent.node = "e1";
-    agent.attachments = {{1, 0, {*parse_prefix("10.1.0.0/24")}}};
+    agent.attachments = {{1, 0, {*parse_prefix("10.1.0.0/24")}, "subscribers"}, {2, 0, {}, "cafe"}};
+    agent.most_visitors = 3;
     agent.trusted_rlocs = {rloc_of_dc};
     agent.traces = traces;
     agent.accounts = accounts;

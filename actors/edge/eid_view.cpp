@@ -26,14 +26,16 @@ eid_view::place place_of(const model::eid_mapping& mapping) {
 } // namespace
 
 eid_view::eid_view(std::string node, const std::vector<attachment_view>& attachments) : node_{std::move(node)} {
-  for (const auto& attachment : attachments)
+  for (const auto& attachment : attachments) {
+    ports_.emplace(std::pair{attachment.tenant, attachment.name}, attachment.port);
     for (const auto& prefix : attachment.prefixes) {
       attached_.emplace(tenant_eid{attachment.tenant, prefix}, attachment.port);
       reroute({attachment.tenant, prefix});
     }
+  }
 }
 
-bool eid_view::put(const std::string& key, const model::eid_mapping& mapping) {
+bool eid_view::put(const std::string& key, const model::eid_mapping& mapping, std::uint64_t version) {
   const auto& [address, length] = mapping.eid;
   if (length > address.bits() || mapping.eid != ip_prefix::make(address, length) ||
       !belongs_to(key, model::keys::mapping(mapping.tenant, mapping.eid))) {
@@ -41,12 +43,20 @@ bool eid_view::put(const std::string& key, const model::eid_mapping& mapping) {
     return false;
   }
   auto row = place_of(mapping);
+  if (mapping.node == node_ && !mapping.attachment.empty())
+    if (const auto port = ports_.find({mapping.tenant, mapping.attachment}); port != ports_.end()) {
+      row.port = port->second;
+      row.stay = static_cast<std::uint16_t>(1 + version % max_stay);
+      row.arrival = ++arrivals_;
+      visitors_.emplace(row.arrival, visitor{key, version});
+    }
   const auto [known, is_new] = rows_.try_emplace(key);
   if (!is_new && known->second == row)
     return true;
   count_rlocs(row, +1); // first, so that an RLOC that stays is no change
   if (!is_new)
     count_rlocs(known->second, -1);
+  visitors_.erase(known->second.arrival);
   known->second = std::move(row);
   reroute({mapping.tenant, mapping.eid});
   return true;
@@ -55,17 +65,9 @@ bool eid_view::put(const std::string& key, const model::eid_mapping& mapping) {
 void eid_view::erase(const std::string& key) {
   if (const auto gone = rows_.extract(key)) {
     count_rlocs(gone.mapped(), -1);
+    visitors_.erase(gone.mapped().arrival);
     reroute({gone.mapped().tenant, gone.mapped().eid});
   }
-}
-
-void eid_view::set_visitor(model::tenant_id tenant, const ip_address& host, port_id port) {
-  const tenant_eid eid{tenant, ip_prefix::make(host, host.bits())};
-  if (port == no_port)
-    visitors_.erase(eid);
-  else
-    visitors_.insert_or_assign(eid, port);
-  reroute(eid);
 }
 
 void eid_view::trust(std::set<ip_address> rlocs) {
@@ -102,9 +104,11 @@ void eid_view::reroute(const tenant_eid& eid) {
     have_routes_changed_ |= changed && *changed;
     return changed.has_value();
   };
-  for (const auto* local : {&visitors_, &attached_})
-    if (const auto port = local->find(eid); port != local->end() && is_taken({tenant, prefix, port->second, {}}))
-      return;
+  if (const auto* come = first_row(eid, [](const place& row) { return row.port != no_port; });
+      come != nullptr && is_taken({tenant, prefix, come->port, {}, far_end::edge, come->stay}))
+    return;
+  if (const auto port = attached_.find(eid); port != attached_.end() && is_taken({tenant, prefix, port->second, {}}))
+    return;
   const auto* taken = first_row(eid, [&](const place& row) {
     return row.node != node_ && is_taken({row.tenant, row.eid, no_port, row.rloc, row.behind});
   });

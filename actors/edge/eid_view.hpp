@@ -1,9 +1,9 @@
 #pragma once
 // What one edge knows of where EIDs are, and the two tables that its switch gets of it: routes, and known RLOCs.
 //
-// What is attached here is local whatever the store says. No route has what is mapped to this node but not attached
-// (left by an earlier configuration), or mapped to something that is no unicast RLOC. Of a site's registrations that
-// are merged, traffic goes to the first.
+// What is attached here is local whatever the store says, and so is a visitor: a host whose row names an attachment
+// here. No route has what else is mapped to this node (left by an earlier configuration), or mapped to something that
+// is no unicast RLOC. Of a site's registrations that are merged, traffic goes to the first.
 //
 // Pure value. A change costs O(log mappings), and what it costs the tables (eid_editor).
 
@@ -30,18 +30,27 @@ public:
     std::string node;
     /// All that a site has registered.
     std::vector<ip_address> site_rlocs;
+    /// Of a visitor: where it is, as of eid_route; and its place among visitors().
+    dataplane::port_id port = dataplane::no_port;
+    std::uint16_t stay = 0;
+    std::uint64_t arrival = 0;
 
     bool operator==(const place&) const = default;
+  };
+
+  /// Its row.
+  struct visitor {
+    std::string key;
+    std::uint64_t version = 0;
   };
 
   /// @param node this edge.
   eid_view(std::string node, const std::vector<attachment_view>& attachments);
 
   /// False when the key is not the mapping's (model::keys): the row then counts as erased.
-  [[nodiscard]] bool put(const std::string& key, const model::eid_mapping& mapping);
+  /// @param version of the row: tells one stay of a visitor from another.
+  [[nodiscard]] bool put(const std::string& key, const model::eid_mapping& mapping, std::uint64_t version = 0);
   void erase(const std::string& key);
-  /// A host that is at home elsewhere is at that port; with no_port, it is here no more.
-  void set_visitor(model::tenant_id tenant, const ip_address& host, dataplane::port_id port);
   /// Edges that are known by other means than their mappings; replaces the former ones.
   void trust(std::set<ip_address> rlocs);
 
@@ -50,6 +59,8 @@ public:
   /// That of the longest one that has the address. Cost: a search for each length.
   [[nodiscard]] const place* longest_match(model::tenant_id tenant, const ip_address& address) const;
   [[nodiscard]] std::size_t size() const noexcept { return rows_.size(); }
+  /// In the order in which they came.
+  [[nodiscard]] const std::map<std::uint64_t, visitor>& visitors() const noexcept { return visitors_; }
 
   /// Null when nothing has changed since the last time.
   [[nodiscard]] std::shared_ptr<const dataplane::eid_table> changed_routes();
@@ -71,7 +82,10 @@ private:
   const std::string node_;
   /// By key: those of one EID follow each other.
   std::map<std::string, place> rows_;
-  std::map<tenant_eid, dataplane::port_id> attached_, visitors_;
+  std::map<tenant_eid, dataplane::port_id> attached_;
+  std::map<std::pair<model::tenant_id, std::string>, dataplane::port_id> ports_;
+  std::map<std::uint64_t, visitor> visitors_;
+  std::uint64_t arrivals_ = 0;
   std::set<ip_address> trusted_;
   std::map<ip_address, mentions> mentions_;
   dataplane::eid_editor routes_, rlocs_;

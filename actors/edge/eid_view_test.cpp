@@ -43,7 +43,7 @@ struct viewer {
     return route->is_unknown() ? "unknown" : (route->is_site() ? "site " : "edge ") + to_string(route->rloc);
   }
 
-  eid_view view{"here", {{3, 0, {parse_prefix("10.1.0.0/24").value()}}}};
+  eid_view view{"here", {{3, 0, {parse_prefix("10.1.0.0/24").value()}, "cafe"}}};
   std::shared_ptr<const dataplane::eid_table> routes, rlocs;
 };
 
@@ -86,13 +86,21 @@ TEST_CASE("traffic goes to the first of merged registrations that has a locator,
   CHECK(it.route("192.0.0.7") == "site 10.0.9.2");
 }
 
-TEST_CASE("a visitor is local while it is here") {
+TEST_CASE("a visitor is local while its row names an attachment here") {
   viewer it;
   it.put(of_edge("10.2.0.0/24", "home", "172.16.2.2"));
-  it.view.set_visitor(0, *parse_ip("10.2.0.7"), 3);
+  auto visitor = of_edge("10.2.0.7/32", "here", "172.16.1.2");
+  visitor.attachment = "closed";
+  it.put(visitor);
+  CHECK(it.route("10.2.0.7") == "edge 172.16.2.2");
+  visitor.attachment = "cafe";
+  it.put(visitor);
   CHECK(it.route("10.2.0.7") == "port 3");
-  it.put(of_edge("10.2.0.7/32", "third", "172.16.3.2"));
-  it.view.set_visitor(0, *parse_ip("10.2.0.7"), dataplane::no_port);
+  CHECK(it.view.visitors().size() == 1);
+  visitor.node = "third";
+  visitor.rloc = *parse_ip("172.16.3.2");
+  it.put(visitor);
+  CHECK(it.view.visitors().empty());
   CHECK(it.route("10.2.0.7") == "edge 172.16.3.2");
   CHECK(it.view.longest_match(0, *parse_ip("10.2.0.7"))->node == "third");
   CHECK(it.view.longest_match(0, *parse_ip("10.2.0.8"))->node == "home");

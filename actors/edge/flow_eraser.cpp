@@ -16,6 +16,8 @@ constexpr std::size_t window = 2048, rows_together = 512;
 static_assert(rows_together <= store::limits::batch_operations);
 /// Beyond so many (235 MB), rows that may well not be there are left to the lease. The others are bounded by the store.
 constexpr std::size_t most_waiting = std::size_t{1} << 22;
+/// A write that was given up may be in a queue of the store still, and an erasure may overtake it there.
+constexpr std::chrono::seconds late_write{10};
 /// To erase it fails, and says what is there. A read might overtake the write whose answer was lost.
 constexpr store::revision nobodys_version = INT64_MAX;
 
@@ -29,6 +31,26 @@ void flow_eraser::add(const connection_key& of, store::revision version) {
     waiting_.push_back({of, version != 0 ? version : nobodys_version});
 }
 
+void flow_eraser::add_unanswered(const connection_key& of) {
+  add(of, 0);
+  if (later_.size() < most_waiting)
+    later_.emplace_back(self_.clock().now() + late_write, of);
+  wake_later();
+}
+
+void flow_eraser::wake_later() {
+  if (!std::exchange(is_woken_, true))
+    self_.delayed_send(&self_, retry_pause, erasures_due{});
+}
+
+void flow_eraser::list(std::vector<connection_key>& out) const {
+  std::ranges::transform(waiting_, std::back_inserter(out), &row::of);
+  for (const auto& rows : sent_)
+    std::ranges::transform(rows, std::back_inserter(out), &row::of);
+  for (const auto& [due, of] : later_)
+    out.push_back(of);
+}
+
 void flow_eraser::flush() {
   while (!is_pausing_ && !waiting_.empty() && under_way_ < window) {
     const auto end = waiting_.begin() + static_cast<std::ptrdiff_t>(std::min(waiting_.size(), rows_together));
@@ -40,7 +62,12 @@ void flow_eraser::flush() {
 
 caf::message_handler flow_eraser::handler() {
   return [this](erasures_due) {
-    is_pausing_ = false;
+    is_pausing_ = is_woken_ = false;
+    for (; !later_.empty() && later_.front().first <= self_.clock().now(); later_.pop_front())
+      if (!keeper_.is_in_use(later_.front().second))
+        add(later_.front().second, 0);
+    if (!later_.empty())
+      wake_later();
     flush();
   };
 }
@@ -51,16 +78,18 @@ void flow_eraser::send(std::vector<row> rows) {
   for (const auto& [of, version] : rows)
     operations.push_back(store::erase_op{store::table::flows, model::keys::flow(of.tenant, of.tuple), version});
   under_way_ += rows.size();
-  store_.execute(std::move(operations), [this, rows = std::move(rows)](const store::batch_reply& results) {
-    under_way_ -= rows.size();
+  const auto sent = sent_.insert(sent_.end(), std::move(rows));
+  store_.execute(std::move(operations), [this, sent](const store::batch_reply& results) {
+    const auto done = std::move(*sent);
+    sent_.erase(sent);
+    under_way_ -= done.size();
     if (!results) {
-      waiting_.insert(waiting_.end(), rows.begin(), rows.end());
-      if (!std::exchange(is_pausing_, true))
-        self_.delayed_send(&self_, retry_pause, erasures_due{});
-      return;
+      waiting_.insert(waiting_.end(), done.begin(), done.end());
+      is_pausing_ = true;
+      return wake_later();
     }
-    for (std::size_t i = 0; i < rows.size(); ++i)
-      settle(rows[i], (*results)[i]);
+    for (std::size_t i = 0; i < done.size(); ++i)
+      settle(done[i], (*results)[i]);
     flush();
   });
 }

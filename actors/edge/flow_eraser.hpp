@@ -3,13 +3,14 @@
 // lease, so what is left would stay for as long as the edge runs.
 //
 // Only a row that this edge wrote is erased, by its version: the tuple may have been decided again meanwhile.
-// Threading: none; it lives in an actor, which adds handler() to its behavior. What waits is lost with that actor.
+// Threading: none; it lives in an actor, which adds handler() to its behavior.
 
 #include "actors/edge/flow_memory.hpp"
 #include "actors/store/actor_store.hpp"
 
 #include <deque>
 #include <functional>
+#include <list>
 
 namespace glocal::actors {
 
@@ -26,16 +27,21 @@ public:
 
   /// From the next flush() on. @param version 0: not known, nor whether there is a row; that costs a round trip more.
   void add(const connection_key& of, store::revision version);
+  /// Of a row whose write was given up and may still be on its way: now, and once more when it has arrived if ever.
+  void add_unanswered(const connection_key& of);
   void flush();
+  /// Appends the flows of all that is not done yet.
+  void list(std::vector<connection_key>& out) const;
   [[nodiscard]] caf::message_handler handler();
   /// Rows that the store has not answered for.
-  [[nodiscard]] std::size_t size() const noexcept { return waiting_.size() + under_way_; }
+  [[nodiscard]] std::size_t size() const noexcept { return waiting_.size() + under_way_ + later_.size(); }
 
 private:
   struct row {
     connection_key of;
     store::revision version = 0;
   };
+  void wake_later();
   void send(std::vector<row> rows);
   void settle(const row& asked, const store::op_result& result);
 
@@ -44,8 +50,11 @@ private:
   const std::string edge_;
   const keeper keeper_;
   std::deque<row> waiting_;
+  std::list<std::vector<row>> sent_;
+  /// From when on.
+  std::deque<std::pair<std::chrono::steady_clock::time_point, connection_key>> later_;
   std::size_t under_way_ = 0;
-  bool is_pausing_ = false;
+  bool is_pausing_ = false, is_woken_ = false;
 };
 
 } // namespace glocal::actors

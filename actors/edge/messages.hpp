@@ -112,6 +112,8 @@ struct idle_paths_due {};
 struct ports_due {};
 /// The actor of a flow_eraser → itself: time to ask the store again.
 struct erasures_due {};
+/// Service module → itself: time to look at what a former one has left.
+struct left_rows_due {};
 /// Path keeper → switch agent: the paths its switch has; answered with paths_in_use.
 struct which_paths {};
 struct paths_in_use {
@@ -125,11 +127,11 @@ struct keeper_started {};
 /// detours; say them again.
 struct agent_started {};
 
-/// Switch agent → edge controller: a host is behind this edge now, or was seen behind another one since.
+/// Switch agent → edge controller: a host has come to this edge.
 struct visitor_news {
   model::tenant_id tenant = 0;
   ip_address address;
-  bool is_here = true;
+  std::string attachment;
 };
 
 /// Switch agent → service module: what would be decided for `packet` if it came now; answered with foretold_decision.
@@ -209,6 +211,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::use_detours)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::idle_paths_due)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::ports_due)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::erasures_due)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::left_rows_due)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::which_paths)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::paths_in_use)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::keeper_started)

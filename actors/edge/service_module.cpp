@@ -45,6 +45,8 @@ caf::behavior service_module::make_behavior() {
       [this](const packet_in_batch& batch) { decide(batch); },
       [this](const flows_ended& ended) { forget(ended); },
       [this](const flows_listed& listed) { take_over(listed); },
+      [this](const agent_started&) { ask_for_flows(); }, // the former one may not have told of all
+      [this](left_rows_due) { erase_left_rows(); },
       [this](const lease_regained&) { publish_again(); },
       [this](const edges_unreachable& news) { chooser_.unreachable(news.edges); },
       [this](runtime::tick_atom) { publish_waiting(); },
@@ -64,9 +66,10 @@ void service_module::watch_global_state() {
   if (policy::weighs_links(settings_.service.policy.kind))
     (void)store_.watch(store::table::links, "", [this](const watch_event& event) { follow_link(event); });
   (void)store_.watch(store::table::paths, "", [this](const watch_event& event) {
-    if (event.what == watch_event::kind::live && !std::exchange(paths_live_, true))
-      if (const auto agent = directory_->find(edge_names::switch_agent(settings_.edge)))
-        send(agent, which_flows{});
+    if (event.what == watch_event::kind::live && !std::exchange(paths_live_, true)) {
+      ask_for_flows();
+      erase_left_rows();
+    }
     if (event.what != watch_event::kind::put && event.what != watch_event::kind::erase)
       return;
     const auto id = model::keys::parse_path(event.entry.key);
@@ -226,6 +229,9 @@ void service_module::look_ahead(std::size_t i) const noexcept {
 }
 
 void service_module::make_path(const std::vector<std::string>& chain, model::path_id id, int attempts_left) {
+  // There may be any number: a path that was steered to other instances keeps its id.
+  while (paths_.contains(id))
+    id = next_path_id(id);
   const model::service_path path{id, settings_.service.name, chain, settings_.service.tenant};
   store_.put_if_absent(store::table::paths, model::keys::path(id), model::encode(path), 0,
                        [this, chain, id, attempts_left](expected<store::op_result, store::store_error> result) {
@@ -271,12 +277,8 @@ void service_module::put_back(const std::vector<std::string>& chain, model::path
 
 /// Many flows take the chain: the next ones get a path of their own, which can be re-steered by itself.
 void service_module::split(const std::vector<std::string>& chain) {
-  if (!growing_.insert(chain).second)
-    return;
-  auto id = first_path_id(settings_.service.name, chain);
-  while (paths_.contains(id))
-    id = next_path_id(id);
-  make_path(chain, id, max_path_attempts);
+  if (growing_.insert(chain).second)
+    make_path(chain, first_path_id(settings_.service.name, chain), max_path_attempts);
 }
 
 void service_module::path_is_known(const std::vector<std::string>& chain, model::path_id id) {
@@ -330,10 +332,13 @@ void service_module::publish(std::vector<proposed_flow> flows) {
                                 records_.encode(flow.path, flow.packet.tuple, flow.packet.tenant), settings_.lease});
   // Each flow goes on when its own store node has answered: when those of a burst waited for the slowest of all nodes,
   // half of the new flows took a quarter longer.
+  const auto sent = proposed_.insert(proposed_.end(), std::move(flows));
   store_.execute_in_parts(std::move(operations),
-                          [this, begun = clock().now(), flows = std::move(flows)](
+                          [this, begun = clock().now(), sent, left = sent->size()](
                               std::span<const std::uint32_t> places, const store::batch_reply& results) mutable {
-                            answer_published(flows, places, results, clock().now() - begun);
+                            answer_published(*sent, places, results, clock().now() - begun);
+                            if (places.empty() || (left -= places.size()) == 0)
+                              proposed_.erase(sent);
                           });
 }
 
@@ -375,7 +380,7 @@ void service_module::answer_published(std::vector<proposed_flow>& flows, std::sp
             {"round_trip_us", static_cast<double>(took.count()) / 1e3}});
     go_on_without_store(flow, answers);
     if (flows_.find(connection_of(flow.packet), flow.hash) == nullptr) // refused, and it may have been written
-      eraser_.add(connection_of(flow.packet), 0);
+      eraser_.add_unanswered(connection_of(flow.packet));
   }
   answer(std::move(answers));
   eraser_.flush();

@@ -11,12 +11,14 @@
 // For a packet that is traced it also writes down what it saw and did (trace_book.hpp); foretell() answers what it
 // would do, by the same choice made on a copy.
 //
-// State: rebuilt from watches after a restart; what an earlier incarnation decided it takes over from the switch.
+// State: rebuilt from watches after a restart; what an earlier incarnation decided it takes over from the switch,
+// and of the rest it erases the rows (left_rows.hpp).
 
 #include "actors/edge/chain_chooser.hpp"
 #include "actors/edge/chain_paths.hpp"
 #include "actors/edge/flow_eraser.hpp"
 #include "actors/edge/flow_memory.hpp"
+#include "actors/edge/left_rows.hpp"
 #include "actors/edge/messages.hpp"
 #include "actors/model/codec.hpp"
 #include "actors/store/actor_store.hpp"
@@ -27,6 +29,7 @@
 #include <caf/typed_response_promise.hpp>
 #include <chrono>
 #include <deque>
+#include <list>
 #include <map>
 #include <memory>
 #include <set>
@@ -56,6 +59,7 @@ struct service_module_settings {
   /// Of the random choices.
   std::uint64_t seed = 0;
   std::shared_ptr<trace_book> traces = std::make_shared<trace_book>();
+  std::shared_ptr<actors::left_rows> left_rows = std::make_shared<actors::left_rows>();
 };
 
 class service_module : public runtime::observed_actor {
@@ -64,6 +68,7 @@ public:
                  std::shared_ptr<runtime::directory> directory);
 
   caf::behavior make_behavior() override;
+  void on_exit() override;
   [[nodiscard]] runtime::state_entries state_summary() const override;
 
 private:
@@ -142,12 +147,15 @@ private:
   void decide_provisionally(const proposed_flow& flow, program_flows& answers);
   [[nodiscard]] const std::vector<std::string>* usable_chain(const proposed_flow& flow) const;
   void publish_again();
+  void ask_for_flows();
   void take_over(const flows_listed& listed);
+  void erase_left_rows();
   void publish_remembered(const remembered_flow& flow, store::revision replaced);
   void await_publication(remembered_flow& flow);
   void publish_later();
   void publish_waiting();
   void settle(const connection_key& of, const expected<store::op_result, store::store_error>& result);
+  void claim(model::flow_record record, store::revision version);
   void yield(const connection_key& of, const model::flow_record& winner, store::revision version);
 
   // service_module_trace.cpp: what is written down of traced packets.
@@ -175,6 +183,8 @@ private:
   std::map<model::path_id, std::vector<std::string>> ended_paths_;
   /// Flows that wait for their chain's path to be published.
   std::map<std::vector<std::string>, std::vector<proposed_flow>> awaiting_path_;
+  /// Those whose publication the store has not answered in full, as they were sent.
+  std::list<std::vector<proposed_flow>> proposed_;
   flow_memory flows_;
   flow_eraser eraser_{*this, store_, settings_.edge, keeper_of_flows()};
   /// Of the flows that are decided or remembered just now, in their order.
@@ -185,6 +195,8 @@ private:
   /// Per class of the chain, as last seen.
   std::map<std::string, known_digest> digests_;
   bool paths_live_ = false;
+  /// The switch was asked for its flows, or has told of some, since the last look at left rows.
+  bool is_taking_over_ = false;
   /// Remembered flows to be published, in this order; those that have ended meanwhile, too.
   std::deque<connection_key> unpublished_;
   /// How many more are on their way to the store.

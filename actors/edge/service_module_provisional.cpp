@@ -1,6 +1,7 @@
 // Flows that are programmed and not published: decided while the store did not answer (affinity `provisional`), lost
-// from the store with the edge's lease, or taken over from an earlier module or process. They are offered to it until
-// it answers; the first published decision wins, and a flow whose decision lost moves to the winner's path.
+// from the store with the edge's lease, or taken over from an earlier module or process, or from the edge that their
+// initiator has left. They are offered to it until it answers; the first published decision wins, and a flow whose
+// decision lost moves to the winner's path.
 
 #include "actors/edge/service_module.hpp"
 
@@ -21,6 +22,11 @@ namespace {
 constexpr std::chrono::milliseconds retry_pause{500};
 /// Flows under way to the store at once: a few of the client's batches to each slot.
 constexpr std::size_t publication_window = 1024;
+/// When the switch has told of no flow for so long, it has told of all. If not, the row of a later one is put back.
+constexpr std::chrono::seconds listing_silence{5};
+/// Left rows that are looked at between two other messages, and the pause before the next ones.
+constexpr std::size_t left_rows_at_once = 1024;
+constexpr std::chrono::milliseconds left_rows_pause{2};
 
 } // namespace
 
@@ -90,18 +96,58 @@ void service_module::publish_again() {
   publish_waiting();
 }
 
+void service_module::ask_for_flows() {
+  is_taking_over_ = true;
+  if (const auto agent = directory_->find(edge_names::switch_agent(settings_.edge)); agent && paths_live_)
+    send(agent, which_flows{});
+}
+
 /// Else their rows would end with a lease that nobody renews, while they go on; or stay when they have ended.
 void service_module::take_over(const flows_listed& listed) {
+  program_flows answers;
   for (const auto& flow : listed.items) {
-    if (flows_.find({flow.tenant, flow.forward}) != nullptr)
+    is_taking_over_ |= !flow.has_roamed_here; // of those it may tell all the time
+    auto* taken = flows_.find({flow.tenant, flow.forward});
+    if (taken != nullptr && !flow.has_roamed_here)
       continue;
-    if (auto* taken = remember({settings_.service.name, settings_.edge, flow.path, flow.forward, flow.tenant}, 0)) {
-      taken->awaits_publication = true;
-      unpublished_.push_back(taken->of);
-    }
+    if (taken == nullptr)
+      taken = remember({settings_.service.name, settings_.edge, flow.path, flow.forward, flow.tenant}, 0);
+    if (taken == nullptr)
+      continue;
+    if (flow.has_roamed_here) // the switch is to tell its end
+      answers.installs.push_back(installation(taken->of, taken->path, true, dataplane::no_hold));
+    taken->is_claimed = flow.has_roamed_here;
+    taken->awaits_publication = true;
+    unpublished_.push_back(taken->of);
   }
+  answer(std::move(answers));
   if (!publishes_later_)
     publish_waiting();
+}
+
+void service_module::on_exit() {
+  std::vector<connection_key> left;
+  left.reserve(flows_.size() + eraser_.size());
+  flows_.for_each([&](const remembered_flow& flow) { left.push_back(flow.of); });
+  eraser_.list(left);
+  for (const auto& flows : proposed_)
+    for (const auto& flow : flows)
+      left.push_back({flow.packet.tenant, flow.packet.tuple});
+  settings_.left_rows->add(settings_.service.name, left);
+}
+
+void service_module::erase_left_rows() {
+  if (std::exchange(is_taking_over_, false)) {
+    delayed_send(this, listing_silence, left_rows_due{});
+    return;
+  }
+  const auto left = settings_.left_rows->take(settings_.service.name, left_rows_at_once);
+  for (const auto& of : left)
+    if (flows_.find(of) == nullptr)
+      eraser_.add(of, 0);
+  eraser_.flush();
+  if (!left.empty())
+    delayed_send(this, left_rows_pause, left_rows_due{});
 }
 
 void service_module::await_publication(remembered_flow& flow) {
@@ -151,7 +197,10 @@ void service_module::settle(const connection_key& of, const expected<store::op_r
   auto* known = flows_.find(of);
   const bool is_answered = result && (result->ok() || result->code == store::op_code::conflict) && result->found;
   if (known == nullptr) { // the flow ended while it was under way
-    eraser_.add(of, is_answered && result->ok() ? result->found->version : 0);
+    if (is_answered)
+      eraser_.add(of, result->ok() ? result->found->version : 0);
+    else
+      eraser_.add_unanswered(of);
     eraser_.flush();
   }
   if (!is_answered) {
@@ -171,8 +220,11 @@ void service_module::settle(const connection_key& of, const expected<store::op_r
   if (known != nullptr) {
     known->awaits_publication = false;
     const auto winner = model::decode<model::flow_record>(result->found->value);
+    const bool is_claimed = std::exchange(known->is_claimed, false);
     if (!winner)
       note_error("a flow's record can't be read");
+    else if (is_claimed && winner->initiator != settings_.edge && winner->forward == of.tuple)
+      claim(*winner, result->found->version);
     else if (winner->initiator != settings_.edge || winner->path != known->path)
       yield(of, *winner, result->found->version);
     else if (!result->ok() && result->found->lease != settings_.lease) // a former process's; the decision stays
@@ -182,6 +234,17 @@ void service_module::settle(const connection_key& of, const expected<store::op_r
   }
   if (!publishes_later_)
     publish_waiting();
+}
+
+/// The decision stays, and the row becomes this edge's. The one that had it finds another version when it would erase.
+void service_module::claim(model::flow_record record, store::revision version) {
+  const connection_key of{record.tenant, record.forward};
+  record.initiator = settings_.edge;
+  if (flows_.find(of)->path != record.path)
+    yield(of, record, version);
+  auto& claimed = *remember(record, version); // there is room: it takes the place of its former self
+  claimed.is_claimed = claimed.awaits_publication = true;
+  publish_remembered(claimed, version);
 }
 
 /// Another decision was published first: the flow moves to its path.

@@ -70,6 +70,9 @@ caf::behavior switch_agent::make_behavior() {
                            edge_names::link_prober(settings_.node)})
     if (const auto actor = directory_->find(name))
       send(actor, agent_started{});
+  for (const auto& [name, actor] : directory_->entries())
+    if (name.starts_with(edge_names::service_module(settings_.node, "")))
+      send(actor, agent_started{});
   drain();
   if (settings_.traces->last_session().is_running) // begun by a former agent
     await_trace_tick();
@@ -224,7 +227,7 @@ void switch_agent::tell_not_begun(const install_flow& order) {
 
 /// Whose a flow is, its path says.
 void switch_agent::ask_for_flows() {
-  if (paths_live_ && std::exchange(wants_flows_, false))
+  if (paths_live_ && !bindings_.empty() && std::exchange(wants_flows_, false))
     submit(list_flows{});
 }
 
@@ -301,6 +304,7 @@ void switch_agent::watch_global_state() {
 void switch_agent::bind(const bind_services& bindings) {
   bindings_ = bindings.services;
   names_.services = bindings_;
+  ask_for_flows();
   set_classifier order{build_switch_rules({}).value()};
   for (const auto& [tenant, compiled] : compile_rules(bindings_)) {
     // No such service is accepted, but the catalogue may be older than the key.
@@ -333,6 +337,7 @@ void switch_agent::refresh() {
   if (std::exchange(instances_stale_, false))
     trust_edges();
   refresh_routes();
+  limit_visitors();
   forget_lost_paths();
   if (std::exchange(all_paths_stale_, false))
     for (const auto& [id, path] : programmed_)

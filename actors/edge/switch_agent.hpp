@@ -57,6 +57,8 @@ struct switch_agent_settings {
   std::size_t paths_kept = 1024;
   /// So many it has room for; flows on others are refused.
   std::size_t most_paths = 4096;
+  /// Hosts that have roamed here. For one more, the one that came first has to send something again to be found.
+  std::size_t most_visitors = 65'536;
   std::shared_ptr<trace_book> traces = std::make_shared<trace_book>();
   /// Outlives the agent: a restarted one goes on counting where this one did.
   std::shared_ptr<path_accounts> accounts = std::make_shared<path_accounts>();
@@ -103,8 +105,8 @@ private:
   void handle(std::span<const dataplane::event> events);
   void tell_not_begun(const dataplane::install_flow& order);
   void welcome(const dataplane::host_appeared& host);
+  void limit_visitors();
   void follow_mapping(const store::watch_event& event);
-  void follow_visitor(const model::eid_mapping& mapping);
   void look_up_flows(std::vector<dataplane::packet_in> packets);
   void find(const dataplane::packet_in& packet);
   /// Lets go what waits for EIDs that have a place by now.
@@ -203,15 +205,11 @@ private:
   eid_view eids_{settings_.node, settings_.attachments};
   std::vector<service_binding> bindings_;
   bool mappings_live_ = false, paths_live_ = false;
+  /// Rows of visitors are being erased.
+  bool is_sending_off_ = false;
   /// A module has asked for its flows, and the switch is yet to be.
   bool wants_flows_ = false;
 
-  /// Hosts seen here that are at home elsewhere, or were away: where, and whether all edges know it.
-  struct visitor {
-    dataplane::port_id port = dataplane::no_port;
-    bool is_published = false;
-  };
-  std::map<std::pair<model::tenant_id, ip_address>, visitor> visitors_;
   /// Running instances of this node.
   std::map<std::string, arm_ports> local_;
   /// What the switch has, so that nothing is sent twice.

@@ -4,6 +4,7 @@
 #include "base/log.hpp"
 #include "dataplane/wire/drop_reason.hpp"
 
+#include <algorithm>
 #include <set>
 
 // The switch agent's part in where EIDs are: what the switch is told of it, hosts that roam, and EIDs that other
@@ -44,9 +45,7 @@ void switch_agent::follow_mapping(const store::watch_event& event) {
   } else if (event.what != kind::put) {
     return;
   } else if (const auto mapping = model::decode<model::eid_mapping>(event.entry.value);
-             mapping && eids_.put(event.entry.key, *mapping)) {
-    follow_visitor(*mapping);
-  } else {
+             !mapping || !eids_.put(event.entry.key, *mapping, event.entry.version)) {
     spdlog::error("table mappings: the value of key '{}' is no mapping of that EID; it is ignored", event.entry.key);
   }
   mark_stale();
@@ -55,31 +54,25 @@ void switch_agent::follow_mapping(const store::watch_event& event) {
 /// The edge's controller makes it known to all edges; this one's switch knows as soon as the store says so.
 void switch_agent::welcome(const host_appeared& host) {
   const auto* known = eids_.find(host.tenant, ip_prefix::make(host.address, host.address.bits()));
-  const bool is_published = known != nullptr && known->node == settings_.node;
-  visitors_.insert_or_assign(std::pair{host.tenant, host.address}, visitor{host.port, is_published});
-  eids_.set_visitor(host.tenant, host.address, is_published ? host.port : no_port);
-  mark_stale();
-  if (is_published) // a former agent welcomed it, or it is at another port now
+  const auto where = std::ranges::find(settings_.attachments, host.port, &attachment_view::port);
+  // The switch may have asked before it was told.
+  if (where == settings_.attachments.end() || (known != nullptr && known->port == host.port))
     return;
   if (const auto controller = directory_->find(edge_names::controller(settings_.node)))
-    send(controller, visitor_news{host.tenant, host.address, true});
+    send(controller, visitor_news{host.tenant, host.address, where->name});
 }
 
-/// What table mappings says of a host that was seen here.
-void switch_agent::follow_visitor(const model::eid_mapping& mapping) {
-  const auto known = visitors_.find(std::pair{mapping.tenant, mapping.eid.address});
-  if (known == visitors_.end() || mapping.eid.length != mapping.eid.address.bits())
+/// Nobody says when a host is switched off, and one that forges addresses would fill the memory of every edge.
+void switch_agent::limit_visitors() {
+  const auto& visitors = eids_.visitors();
+  if (is_sending_off_ || visitors.size() <= settings_.most_visitors)
     return;
-  if (mapping.node == settings_.node) {
-    known->second.is_published = true;
-    return eids_.set_visitor(mapping.tenant, mapping.eid.address, known->second.port);
-  }
-  if (!known->second.is_published) // what was before it came
-    return;
-  visitors_.erase(known);
-  eids_.set_visitor(mapping.tenant, mapping.eid.address, no_port);
-  if (const auto controller = directory_->find(edge_names::controller(settings_.node)))
-    send(controller, visitor_news{mapping.tenant, mapping.eid.address, false});
+  const auto count = std::min(visitors.size() - settings_.most_visitors, store::limits::batch_operations);
+  store::batch operations;
+  for (auto first = visitors.begin(); operations.size() < count; ++first)
+    operations.push_back(store::erase_op{store::table::mappings, first->second.key, first->second.version});
+  is_sending_off_ = true;
+  store_.execute(std::move(operations), [this](const store::batch_reply&) { is_sending_off_ = false; });
 }
 
 /// The xTR finds out where the EID is, and all edges hear of it by table mappings.

@@ -167,6 +167,7 @@ void vnf_host::instantiate(const model::instantiate_request& wanted, reply_promi
           [this, wanted, promise](driver_answer& answer) mutable {
             if (!answer.failure.empty())
               return fail(wanted.instance.name, answer.failure, promise);
+            answer.started.in.is_new_function = true;
             open_arms(wanted.instance.name, std::move(answer.started), promise);
           },
           [this, wanted, promise](const caf::error& error) mutable {

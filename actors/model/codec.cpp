@@ -138,12 +138,15 @@ void write(schema::EidMapping::Builder out, const eid_mapping& value) {
   write(out.initRloc(), value.rloc);
   if (value.registration)
     write(out.initRegistration(), *value.registration);
+  if (!value.attachment.empty())
+    out.setAttachment(text(value.attachment));
 }
 
 eid_mapping read(schema::EidMapping::Reader in) {
   eid_mapping out{in.getTenant(), read(in.getEid()), read(in.getNode()), read(in.getRloc())};
   if (in.hasRegistration())
     out.registration = read(in.getRegistration());
+  out.attachment = read(in.getAttachment());
   return out;
 }
 

@@ -61,6 +61,7 @@ inline auto all() {
       class_digest{"firewall", {{"fw-1", "dc1", rloc, 10, 2.5, 1000}, {"fw-2", "dc1", rloc, 11, 0}}, 3, 32},
       link_state{"sub-edge", "dc1", 350.5, 0.01},
       eid_mapping{7, *parse_prefix("10.1.0.0/24"), "sub-edge", rloc},
+      eid_mapping{7, *parse_prefix("10.1.0.7/32"), "dc1", rloc, std::nullopt, "cafe"},
       eid_mapping{
           7, *parse_prefix("10.1.0.0/24"), "", rloc,
           lisp_registration{

@@ -321,6 +321,8 @@ struct eid_mapping {
   ip_address rloc;
   /// Absent on an edge's own.
   std::optional<lisp_registration> registration{};
+  /// Of a host that has roamed: where at `node` it is.
+  std::string attachment{};
 
   bool operator==(const eid_mapping&) const = default;
 };

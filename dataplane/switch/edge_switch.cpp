@@ -46,6 +46,8 @@ edge_switch::edge_switch(const switch_config& config, lcore_channel& border, std
         continue;
       paths_[slot].what = path_table::state::known;
       paths_[slot].account = stored->account;
+      paths_[slot].is_restored = true;
+      restored_paths_ = slot + 1;
       ++paths_[slot].generation; // no flow is programmed for it yet
       paths_[slot].program = std::move(stored->program);
       learn_tags(slot);

@@ -272,6 +272,7 @@ private:
   [[nodiscard]] std::uint32_t install(const install_flow& order, std::uint32_t path_slot, const flow_plan& planned,
                                       displaced_holds& displaced, std::uint32_t asked = none) noexcept;
   void tell_not_begun(const install_flow& order) noexcept;
+  void tell_of_roamed_flow(std::uint32_t index) noexcept;
   [[nodiscard]] bool program(std::uint32_t index, const flow_plan& planned, displaced_holds& displaced,
                              std::optional<place> is_entered = std::nullopt) noexcept;
   [[nodiscard]] bool may_begin_flow(bool of_modest = false) noexcept;
@@ -336,6 +337,7 @@ private:
   // edge_switch_commands.cpp
   void execute(std::monostate&) noexcept {}
   void execute(add_port& order) noexcept;
+  void take_out_of_restored_paths(port_id in_arm) noexcept;
   void execute(remove_port& order) noexcept;
   void execute(set_classifier& order) noexcept;
   void execute(set_mappings& order) noexcept;
@@ -422,6 +424,8 @@ private:
   std::vector<std::array<std::uint32_t, max_path_vlan + 1>> tagged_{max_ports};
   /// Paths that the agent does not know to be here, and is yet to be told of: of the flow file, or kept as used.
   std::vector<std::uint32_t> untold_paths_;
+  /// No slot from this one on has a path that `is_restored`.
+  std::uint32_t restored_paths_ = 0;
   /// So many orders of the agent are looked at together, while as many before them are executed.
   static constexpr std::size_t orders_together = 8;
   /// Of those seen ahead, in a ring from the next one to be executed on: what each will enter. Only orders change what

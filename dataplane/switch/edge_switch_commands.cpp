@@ -64,6 +64,8 @@ void edge_switch::look_ahead() noexcept {
 
 void edge_switch::execute(add_port& order) noexcept {
   const auto id = order.port->id;
+  if (order.port->is_new_function)
+    take_out_of_restored_paths(id);
   ports_.put(*order.port);
   note_rules_of(id);
   gone_ports_[id] = false;
@@ -74,6 +76,21 @@ void edge_switch::execute(add_port& order) noexcept {
       budgets_[id].tenant = budgets_[other].tenant;
       break;
     }
+}
+
+/// What was there has ended while the edge was down. Its flows are not to cross the next function, of whatever class.
+void edge_switch::take_out_of_restored_paths(port_id in_arm) noexcept {
+  for (std::uint32_t index = 0; index < restored_paths_; ++index) {
+    auto& slot = paths_[index];
+    if (slot.what != path_table::state::known || !slot.is_restored)
+      continue;
+    const auto hop = std::ranges::find(slot.program.hops, in_arm, &path_hop::in_arm);
+    if (hop == slot.program.hops.end())
+      continue;
+    *hop = {.local = hop->local, .rloc = hop->rloc};
+    ++slot.generation;
+    file_.write_path(index, slot.program, slot.account);
+  }
 }
 
 void edge_switch::execute(remove_port& order) noexcept {
@@ -123,6 +140,7 @@ void edge_switch::execute(set_path& order) noexcept {
   if (index == none)
     return counters_.commands_refused.add();
   auto& slot = paths_[index];
+  slot.is_restored = false;
   // An unchanged refresh moves nothing. Flows follow another account, too: it is by that that a path seems idle.
   if (slot.what == path_table::state::known && slot.program == order.path && slot.account == order.account)
     return;

@@ -92,6 +92,7 @@ std::uint32_t edge_switch::install(const install_flow& order, std::uint32_t path
   // At the edge that decided, only the agent's word moves a flow; a packet that says otherwise is late.
   if (!is_there && identity.owner && !order.owner)
     return index;
+  const bool is_taken_over = order.owner && !identity.owner;
   identity.owner = identity.owner || order.owner;
   if (!identity.owner)
     flows_.let_go(index);
@@ -108,8 +109,11 @@ std::uint32_t edge_switch::install(const install_flow& order, std::uint32_t path
   else if (order.owner && identity.hard_ns == 0)
     identity.hard_ns = nanoseconds(config_.hard_timeout);
   flows_.schedule(index);
-  if (is_there && flow.path_generation == paths_[path_slot].generation && flow.eid_generation == eid_generation_)
+  if (is_there && flow.path_generation == paths_[path_slot].generation && flow.eid_generation == eid_generation_) {
+    if (is_taken_over)
+      flows_.save(index);
     return index;
+  }
 
   if (!first_entry)
     flows_.clear_entries(index); // of the direction it had
@@ -120,6 +124,8 @@ std::uint32_t edge_switch::install(const install_flow& order, std::uint32_t path
     end_flow(index, removal::evicted);
     return none;
   }
+  if (std::exchange(identity.is_restored, false))
+    counters_.flows_waiting.decrement();
   flows_.save(index);
   counters_.flows_installed.add();
   return index;
@@ -148,7 +154,11 @@ bool edge_switch::program(std::uint32_t index, const flow_plan& planned, displac
   auto& flow = flows_[index];
   const auto& slot = paths_[flow.path_slot];
   flow.path_generation = slot.generation;
+  const auto former_ends = flow.ends;
   set_routes(flow, planned.routes);
+  if (stay_of(planned.routes[1]) != 0 && flow.ends != former_ends && !(is_entered && flows_.about(index).owner))
+      [[unlikely]]
+    tell_of_roamed_flow(index);
   const auto wanted = planned.program->entries();
   flows_.count_here(index, wanted.empty() ? flow::no_account : slot.account);
   if (is_entered && std::ranges::find(wanted, flow_entry{*is_entered, {}}) == wanted.end()) {
@@ -170,6 +180,16 @@ bool edge_switch::program(std::uint32_t index, const flow_plan& planned, displac
       return false;
   }
   return true;
+}
+
+/// Where there is no room to tell, the flow is left out of date: its next packet comes here again.
+void edge_switch::tell_of_roamed_flow(std::uint32_t index) noexcept {
+  const auto& identity = flows_.about(index);
+  if (border_.emit(flow_listed{identity.tenant, identity.forward, identity.path, true}))
+    return;
+  counters_.events_lost.add();
+  flows_[index].ends = none;
+  --flows_[index].eid_generation;
 }
 
 /// Of a port that is behind, the last quarter is for modest sources.

@@ -25,6 +25,22 @@ addresses announced(edge& it) {
   return out;
 }
 
+/// The host of request() has roamed to this edge.
+set_mappings with_visitor(std::uint16_t stay) {
+  auto visitor = local_route("10.1.0.7/32", host);
+  visitor.stay = stay;
+  return {eid_table::make({visitor, remote_route("0.0.0.0/0", "192.0.2.1")}).value()};
+}
+
+/// Ports of the flows of which it was told that they have roamed here.
+std::vector<int> roamed(edge& it) {
+  std::vector<int> out;
+  for (const auto& news : it.events())
+    if (const auto* flow = std::get_if<flow_listed>(&news); flow != nullptr && flow->has_roamed_here)
+      out.push_back(flow->forward.source_port);
+  return out;
+}
+
 } // namespace
 
 TEST_CASE("a port that comes up announces its addresses") {
@@ -64,4 +80,49 @@ TEST_CASE("gratuitous ARP moves a neighbour that is known, and makes none") {
   it.receive(host, packet_builder{}.ip("10.1.0.7", "10.1.0.50").udp(1, 1).build());
   CHECK(parsed(it.sent().at(0).frame).kind == packet_kind::arp);
   CHECK(it.new_drops() == "none");
+}
+
+TEST_CASE("of a flow whose initiator has roamed here the agent is told once a stay") {
+  edge it;
+  const auto talk = [&] { it.receive_burst(host, {request(51514, tcp_flag::ack).build(), request().build()}); };
+  it.order(with_visitor(1));
+  SECTION("that another edge decided") {
+    it.receive(host, request().build());
+    decide(it, it.packet_ins().at(0), elsewhere(), false);
+    CHECK(roamed(it) == std::vector{51514});
+  }
+  SECTION("whose reply comes first") {
+    it.order(set_path{elsewhere()});
+    it.receive(under, from_overlay(reply().build(), at_step(path + 1, 254)));
+    CHECK(roamed(it) == std::vector{51514});
+  }
+  SECTION("but not of one that is decided here") {
+    it.receive(host, request().build());
+    decide(it, it.packet_ins().at(0), elsewhere());
+  }
+  it.order(with_visitor(1));
+  it.order(set_path{here()});
+  talk();
+  CHECK(roamed(it).empty());
+
+  it.order(with_visitor(2)); // it was away, and no packet came here meanwhile
+  talk();
+  CHECK(roamed(it) == std::vector{51514});
+  it.order(list_flows{});
+  CHECK(roamed(it) == std::vector{51514});
+}
+
+TEST_CASE("a flow that has roamed here while there was no room to tell is told at a later packet") {
+  edge it{bench::small(), {.events = 4}};
+  it.order(set_path{elsewhere()});
+  it.order(with_visitor(1));
+  const std::vector ports{1, 2, 3, 4, 5, 6};
+  std::vector<int> told;
+  for (int round = 0; round < 2; ++round) {
+    for (const auto port : ports)
+      it.receive(under, from_overlay(reply(static_cast<std::uint16_t>(port)).build(), at_step(path + 1, 254)));
+    CHECK(it.sent().size() == ports.size());
+    std::ranges::copy(roamed(it), std::back_inserter(told));
+    CHECK((told == ports) == (round == 1));
+  }
 }

@@ -32,9 +32,13 @@ std::uint64_t edge_switch::upkeep_deadline() const noexcept {
 
 /// A quarter of a million a second, which is about what the store takes.
 void edge_switch::list_some_flows() noexcept {
-  for (auto left = looks_at_once; left > 0 && to_list_ > 0 && border_.has_room_to_spare(); --left)
-    if (const auto& identity = flows_.about(--to_list_); identity.owner)
-      (void)border_.emit(flow_listed{identity.tenant, identity.forward, identity.path});
+  for (auto left = looks_at_once; left > 0 && to_list_ > 0 && border_.has_room_to_spare(); --left) {
+    const auto& identity = flows_.about(--to_list_);
+    const bool has_roamed_here = flows_[to_list_].what == flow::kind::on_path &&
+                                 stay_of(eids_->lookup(identity.tenant, identity.forward.source)) != 0;
+    if (identity.owner || has_roamed_here)
+      (void)border_.emit(flow_listed{identity.tenant, identity.forward, identity.path, has_roamed_here});
+  }
   list_at_ns_ = to_list_ > 0 ? now_ns_ + pause_ns : UINT64_MAX;
 }
 

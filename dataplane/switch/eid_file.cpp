@@ -25,7 +25,7 @@ struct stored_route {
   std::uint16_t port;
   std::uint8_t length, behind;
   stored_address eid, rloc;
-  std::array<std::uint8_t, 2> zero;
+  std::uint16_t stay;
 };
 static_assert(sizeof(stored_route) == 44 && std::has_unique_object_representations_v<stored_route>);
 
@@ -50,9 +50,9 @@ void write_table(std::ostream& out, const eid_table& table, std::uint64_t& sum) 
     count += part.size();
   put(out, count, sum);
   for (const auto part : parts)
-    for (const auto& [tenant, prefix, port, rloc, behind] : part) {
+    for (const auto& [tenant, prefix, port, rloc, behind, stay] : part) {
       const auto from = stored_address::of(prefix.address), to = stored_address::of(rloc);
-      put(out, stored_route{tenant, port, prefix.length, static_cast<std::uint8_t>(behind), from, to, {}}, sum);
+      put(out, stored_route{tenant, port, prefix.length, static_cast<std::uint8_t>(behind), from, to, stay}, sum);
     }
 }
 
@@ -63,9 +63,10 @@ std::shared_ptr<const eid_table> read_table(std::istream& in, std::uint64_t& sum
     return nullptr;
   for (; count > 0; --count) {
     stored_route stored{};
-    if (!get(in, stored, sum) || stored.behind > static_cast<std::uint8_t>(far_end::unknown))
+    if (!get(in, stored, sum) || stored.behind > static_cast<std::uint8_t>(far_end::unknown) || stored.stay > max_stay)
       return nullptr;
-    eid_route route{stored.tenant, {{}, stored.length}, stored.port, {}, static_cast<far_end>(stored.behind)};
+    eid_route route{stored.tenant, {{}, stored.length}, stored.port, {}, static_cast<far_end>(stored.behind),
+                    stored.stay};
     if (!stored.eid.read(route.prefix.address) || !stored.rloc.read(route.rloc) || !editor.set(route))
       return nullptr;
   }

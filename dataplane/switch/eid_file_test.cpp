@@ -16,6 +16,7 @@ namespace {
 
 const std::vector<eid_route> routes{
     local_route("10.1.0.0/16", 3),
+    {0, parse_prefix("10.2.0.7/32").value(), 3, {}, far_end::edge, max_stay},
     remote_route("0.0.0.0/0", "192.0.2.1"),
     {7, parse_prefix("2001:db8::/32").value(), no_port, parse_ip("fd00::1").value(), far_end::site},
     {7, parse_prefix("10.9.0.0/24").value(), no_port, {}, far_end::unknown}};

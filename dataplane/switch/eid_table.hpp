@@ -31,6 +31,9 @@ enum class far_end : std::uint8_t {
   unknown ///< to be found out: there is no RLOC yet, and the agent is asked
 };
 
+/// Stays are numbered 1 to this.
+inline constexpr std::uint16_t max_stay = (1 << 14) - 1;
+
 /// One mapping: traffic to `prefix` leaves by `port` when the EID is attached here (`port != no_port`), else it is
 /// encapsulated to `rloc`.
 struct eid_route {
@@ -39,6 +42,8 @@ struct eid_route {
   port_id port = no_port;
   ip_address rloc;
   far_end behind = far_end::edge;
+  /// Of a host that has roamed here: another number each time it comes. Else 0.
+  std::uint16_t stay = 0;
 
   bool operator==(const eid_route&) const = default;
   [[nodiscard]] bool is_local() const noexcept { return port != no_port; }

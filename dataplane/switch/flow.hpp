@@ -49,7 +49,12 @@ struct alignas(64) flow {
 };
 static_assert(sizeof(flow) == 64);
 
-/// What a flow's entries depend on, of its routes: at which port each end is, or behind what. Never `none`.
+[[nodiscard]] inline std::uint32_t stay_of(const eid_route* route) noexcept {
+  return route != nullptr ? route->stay : 0;
+}
+
+/// What a flow's entries depend on, of its routes: at which port each end is, or behind what; and which
+/// stay of its initiator it is. Never `none`.
 [[nodiscard]] inline std::uint32_t ends_of(const std::array<const eid_route*, 2>& routes) noexcept {
   const auto end_of = [](const eid_route* route) -> std::uint32_t {
     if (route != nullptr && route->is_local())
@@ -57,7 +62,9 @@ static_assert(sizeof(flow) == 64);
     // An edge that has just started has no routes to the others yet.
     return max_ports + static_cast<std::uint32_t>(route != nullptr ? route->behind : far_end::edge);
   };
-  return end_of(routes[0]) << 16 | end_of(routes[1]);
+  constexpr int end_bits = 9;
+  static_assert(max_ports + 3 < 1 << end_bits && max_stay < 1 << (32 - 2 * end_bits));
+  return (stay_of(routes[1]) << end_bits | end_of(routes[0])) << end_bits | end_of(routes[1]);
 }
 
 /// Whose share a flow is of (flow_shares.hpp).

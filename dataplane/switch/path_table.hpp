@@ -23,6 +23,8 @@ public:
     std::uint64_t refused_until_ns = 0;
     /// known: where it is counted.
     std::uint16_t account = 0;
+    /// known: as the former process had it; no agent has set it since.
+    bool is_restored = false;
     path_program program;
   };
 

@@ -286,11 +286,13 @@ struct flow_removed {
   return {order.tenant, order.forward, order.cookie, 0, 0, removal::evicted, order.path};
 }
 
-/// An owned flow is there; see list_flows.
+/// An owned flow is there (see list_flows), or one that this edge is to own.
 struct flow_listed {
   std::uint32_t tenant = 0;
   five_tuple forward{};
   std::uint32_t path = 0;
+  /// Its initiator has roamed here, so the edge that has its row may see no more of it. Told unasked, once a stay.
+  bool has_roamed_here = false;
 };
 
 /// A host that may roam sends from a port where it is not known to be. Its packets are dropped until the EID table says

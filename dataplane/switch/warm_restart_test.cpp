@@ -228,3 +228,52 @@ TEST_CASE("a restart gives no entry to a flow whose packets are judged one by on
   CHECK(after.sent().empty());
   CHECK(after.packet_ins().size() == 1);
 }
+
+TEST_CASE("a flow that was taken over from another edge is still this one's after a restart") {
+  warm_edge node;
+  auto& before = node.start();
+  before.receive(host, request().build());
+  const auto question = before.packet_ins().at(0);
+  decide(before, question, elsewhere(), false);
+  before.order(install_flow{.forward = question.tuple, .path = path, .owner = true});
+
+  auto& after = node.start();
+  (void)after.events();
+  after.order(list_flows{});
+  CHECK(after.events().size() == 1);
+}
+
+TEST_CASE("a restored path does not lead to the function that has the ports of one that has ended meanwhile") {
+  warm_edge node;
+  auto& before = node.start();
+  before.receive(host, request().build());
+  decide(before, before.packet_ins().at(0), here());
+  auto next = arm(in_arm, port_kind::vnf_in, "169.254.1.1/30", "169.254.1.2");
+  next.is_new_function = true;
+  node.start().order(add_port{next});
+
+  auto& after = node.start(); // where it is one that has outlived a process
+  after.receive(host, request(51514, tcp_flag::ack).build());
+  CHECK(after.new_drops() == "instance_missing 1");
+  after.order(set_path{here()});
+  after.order(add_port{next}); // as a restarted agent is told
+  after.receive(host, request(51514, tcp_flag::ack).build());
+  CHECK(after.sent_flows() == flows{"2 51514>80"});
+}
+
+TEST_CASE("a restored flow that the agent installs again stays on its path while its function is made anew") {
+  warm_edge node;
+  auto& before = node.start();
+  before.receive(host, request().build());
+  const auto question = before.packet_ins().at(0);
+  decide(before, question, here());
+
+  auto& after = node.start();
+  (void)after.events();
+  after.order(install_flow{.forward = question.tuple, .path = path, .owner = true});
+  CHECK(after.channel.statistics().flows_waiting.value() == 0);
+  after.order(set_path{{path, {{.local = true, .rloc = {}}}}});
+  after.order(remove_port{out_arm});
+  after.advance(1s);
+  CHECK(after.events().empty());
+}

@@ -148,6 +148,7 @@ struct daemon::parts {
   std::shared_ptr<actors::path_accounts> accounts = std::make_shared<actors::path_accounts>();
   std::shared_ptr<actors::talkers> talkers = std::make_shared<actors::talkers>();
   std::shared_ptr<actors::hosted_instances> hosted = std::make_shared<actors::hosted_instances>();
+  std::shared_ptr<actors::left_rows> left_rows = std::make_shared<actors::left_rows>();
   std::shared_ptr<actors::slot_meters> meters;
   runtime::transport transport;
   std::shared_ptr<const store::hash_ring> ring;
@@ -508,9 +509,6 @@ std::vector<runtime::child_spec> daemon::parts::node_children() {
       settings.replicas = config.replica_count();
       return parent.spawn<actors::placement_actor>(settings, transport, client());
     });
-  add(std::string{store_watches_name},
-      [this](caf::local_actor& parent) { return parent.spawn<store_watches>(client(), slot_count()); });
-  add(std::string{store_view_name}, [this](caf::local_actor& parent) { return parent.spawn<store_view>(client()); });
   if (self.has(role::store))
     add("store/digests", [this](caf::local_actor& parent) {
       actors::digest_settings settings;
@@ -536,7 +534,8 @@ std::vector<runtime::child_spec> daemon::parts::node_children() {
                                      .traces = traces,
                                      .accounts = accounts,
                                      .talkers = talkers,
-                                     .hosted = hosted});
+                                     .hosted = hosted,
+                                     .left_rows = left_rows});
       children.push_back(xtr_child());
       return parent.spawn<runtime::supervisor>("edge/" + self.name, runtime::supervisor_options{}, std::move(children),
                                                directory);
@@ -553,6 +552,10 @@ std::vector<runtime::child_spec> daemon::parts::node_children() {
       settings.lease = hash_text("mano/" + self.name, incarnation) | 1;
       return parent.spawn<actors::mano_actor>(std::move(settings), transport, client());
     });
+  // Last, as nobody needs them: an actor that fails takes those behind it along.
+  add(std::string{store_watches_name},
+      [this](caf::local_actor& parent) { return parent.spawn<store_watches>(client(), slot_count()); });
+  add(std::string{store_view_name}, [this](caf::local_actor& parent) { return parent.spawn<store_view>(client()); });
   return children;
 }
 

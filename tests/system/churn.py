@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """A cluster drawn by lot, and mishaps and chores, up to three in a row. No packet may ever get past a class of its chain, in either direction; and
 after each round old flows go on, new ones begin, and all have their rows in the store and the paths that they had. A TCP connection may break only
-when a function that knows it, or that function's edge, was out.
+when a function that knows it, or that function's edge, was out. Flows that have ended on the way leave no rows behind.
 
     tests/system/churn.py --seeds 1..20 --rounds 9
 
@@ -17,16 +17,18 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts" / "demo.d"))
 
-from lab import GLOCAL, Failure, await_edges, eventually, glocal, glocal_json, in_host, run_scenario, start_in_host, status_by_node  # noqa: E402
+from lab import GLOCAL, Failure, await_edges, eventually, glocal, glocal_json, in_host, run_directory, run_scenario, start_in_host, status_by_node  # noqa: E402
 
 CLUSTER = "churn"
 POLICIES = ("least-loaded", "round-robin", "weighted", "consistent", "lowest-latency", "locality", "combined")
 STORES = ("store1", "store2", "store3", "store4")
+HOMES = {"client": 1, "server": 2}  # the numbers of their networks
 SERVER = ("10.2.0.7", "2001:db8:2::7")
+IDLE_S = 20  # more than a round's outages
 
 # Each class of the kernel sets a bit of the DSCP, so a packet says which it has crossed.
 SOCKETS = """
-import select, socket, sys
+import contextlib, select, socket, sys
 def open_socket(address):
     v6 = ":" in address
     made = socket.socket(socket.AF_INET6 if v6 else socket.AF_INET, socket.SOCK_DGRAM)
@@ -45,15 +47,20 @@ print(flush=True)
 while True:
     for port in select.select(ports, [], [])[0]:
         data, crossed, sender = receive(port)
-        port.sendto(bytes([crossed]) + data[1:], sender)
+        with contextlib.suppress(OSError):  # it is between two cables
+            port.sendto(bytes([crossed]) + data[1:], sender)
 """
 # Asks on all of its flows all the time, short and in fragments. At a line "begin MARKS..." it begins flows that may have one of these, and says
-# which of all have not been answered since, once there are none or its patience ends; and which ever had other marks.
+# which of all have not been answered since, once there are none or its patience ends; and which ever had other marks. And all the time it has flows of one
+# packet, to port 9, until a line "end".
 ASKER = SOCKETS + """
 import json, time
-flows, silent, round_ = {}, None, 0
+flows, silent, round_, has_ended = {}, None, 0, False
 while True:
     due = time.monotonic() + 0.05
+    for address in [] if has_ended else sys.argv[1:]:
+        with open_socket(address) as passing, contextlib.suppress(OSError):
+            passing.sendto(b"", (address, 9))
     for flow, (_, _, size, _) in flows.items():
         try:
             flow.send(bytes([0, round_]) + bytes(size))
@@ -62,7 +69,8 @@ while True:
     while ready := select.select([*flows, sys.stdin], [], [], max(0, due - time.monotonic()))[0]:
         for flow in ready:
             if flow is sys.stdin:
-                _, *chains = sys.stdin.buffer.raw.readline().split()
+                word, *chains = sys.stdin.buffer.raw.readline().split()
+                has_ended = word == b"end"
                 round_, deadline = round_ + 1, time.monotonic() + 30
                 for address, size in ((address, size) for address in sys.argv[1:] for size in (1, 3000)):
                     made = open_socket(address)
@@ -136,11 +144,18 @@ def vnf_class(number, dice):
             "setup": [f"nft 'table inet mark_ {{ chain forward {{ type filter hook forward priority 0; {rules}; }}; }}'"]}
     if made["stateful"]:
         made |= {"setup": made["setup"] + CONNTRACK, "transfer": {"export": "conntrack -L -o save", "import": "conntrack -R /dev/stdin"}}
+    elif dice.random() < 0.3:
+        made["when_down"] = "pass"
     return made
 
 
+def attachment(number, host, tenant):
+    return {"name": f"{host}s", "tenant": tenant, "gateway": [f"10.{number}.0.1/24", f"2001:db8:{number}::1/64"],
+            "host": {"name": host, "addresses": [f"10.{number}.0.7/24", f"2001:db8:{number}::7/64"]}}
+
+
 class Churn:
-    """The cluster of a seed; each of its methods with a docstring is a step."""
+    """The cluster of a seed; the docstring of a step is what the report says of it."""
 
     def __init__(self, seed, directory):
         self.dice = dice = random.Random(seed)
@@ -150,23 +165,31 @@ class Churn:
         self.instances = {f"{each['name']}-{number}": dice.choice(self.edges) for each in self.classes for number in range(dice.randint(1, 2))}
         self.made = 2
         self.forgetful = set()  # instances that may have lost their state, or their flows, in this round
-        self.service = {"name": "all", "match": [{"source": "10.1.0.0/24"}, {"source": "2001:db8:1::/64"}]}
+        tenant = dice.choice((0, 7))
+        self.service = {"name": "all", "tenant": tenant, "match": [{"source": "10.1.0.0/24"}, {"source": "2001:db8:1::/64"}]}
         self.draw_chain()
-        rloc = dice.choice(("172.16.{}.{}", "fd00:{}::{}"))
-        nodes = [{"name": name, "roles": ["edge"], "control": f"10.255.0.{n}:7400", "lcores": dice.choice((1, 1, 2)),
-                  "underlay": {"router": "core", "rloc": rloc.format(n, 2) + ("/64" if ":" in rloc else "/30"), "gateway": rloc.format(n, 1)}}
-                 for n, name in enumerate(self.edges, 1)]
-        for n, host in enumerate(("client", "server"), 1):
-            dice.choice(nodes).setdefault("attachments", []).append({
-                "name": f"{host}s", "gateway": [f"10.{n}.0.1/24", f"2001:db8:{n}::1/64"],
-                "host": {"name": host, "addresses": [f"10.{n}.0.7/24", f"2001:db8:{n}::7/64"]}})
+        address, length = dice.choice((("172.{}.{}.{}", 30), ("fd00:{}:{}::{}", 64)))
+        underlay = {"routers": ["core", "spare"], "links": [{"between": ["core", "spare"], "subnet": f"{address.format(17, 0, 0)}/{length}"}]}
+        nodes, self.cafes = [], {}
+        for n, name in enumerate(self.edges, 1):
+            first, second = ({"router": router, "rloc": f"{address.format(net, n, 2)}/{length}", "gateway": address.format(net, n, 1)}
+                             for router, net in (("core", 16), ("spare", 17)))
+            self.cafes[f"cafe{n}"] = 10 + n
+            roaming = [prefix.format(home) for home in HOMES.values() for prefix in ("10.{}.0.0/24", "2001:db8:{}::/64")]
+            nodes.append({"name": name, "roles": ["edge"], "control": f"10.255.0.{n}:7400", "lcores": dice.choice((1, 1, 2)),
+                          "underlay": first | ({"also": [second]} if dice.random() < 0.25 else {}),
+                          "attachments": [attachment(10 + n, f"cafe{n}", tenant) | {"roaming": roaming}]})
+        for host, number in HOMES.items():
+            dice.choice(nodes)["attachments"].append(attachment(number, host, tenant))
+        self.edge_of = {each["host"]["name"]: node["name"] for node in nodes for each in node["attachments"]}
+        self.places = {host: host for host in HOMES}  # whose cable each has
         nodes += [{"name": name, "roles": ["store", "mano"], "control": f"10.255.0.{n}:7400"} for n, name in enumerate(STORES, 21)]
         store = dice.choice(({"slots": 8}, {"slots": 8, "register": {"etcd": "local"}}, {"backend": "etcd"}))
         self.has_own_store = "backend" not in store
         self.file = self.write("churn.yaml", {
-            "cluster": CLUSTER, "management": "10.255.0.0/24", "underlay": {"routers": ["core"]}, "nodes": nodes,
-            "flow": {"exact_match": dice.choice(("all", "services"))},
-            "store": {"lease_ttl": "3s"} | store, "vnf_classes": self.classes,
+            "cluster": CLUSTER, "management": "10.255.0.0/24", "underlay": underlay, "nodes": nodes,
+            "flow": {"exact_match": dice.choice(("all", "services")), "idle_timeout": f"{IDLE_S}s"},
+            "store": {"lease_ttl": "3s"} | store, "vnf_classes": [each | {"tenants": [tenant]} for each in self.classes],
             "instances": [{"name": name, "class": name[:2], "node": edge} for name, edge in self.instances.items()], "services": [self.service]})
 
     def write(self, name, content):
@@ -179,7 +202,11 @@ class Churn:
                          "affinity": self.dice.choice(("strict", "provisional"))}
 
     def marks(self):
-        return sum(1 << int(name[1:]) for name in self.service["chain"] if self.is_netns(name))
+        """All that a packet may have."""
+        marks = {0}
+        for name in filter(self.is_netns, self.service["chain"]):
+            marks = {mark | 1 << int(name[1]) for mark in marks} | (marks if "when_down" in self.classes[int(name[1])] else set())
+        return marks
 
     def is_netns(self, name):
         return "driver" not in self.classes[int(name[1])]
@@ -202,6 +229,50 @@ class Churn:
         pid = self.signal(node, "KILL")
         eventually(lambda: (now := status_by_node()[node]).get("ready") and now["pid"] != pid, f"{node} is back", 60)
         return node
+
+    def kill_with_instances(self):
+        """an edge is killed, and its instances end meanwhile"""
+        edge = self.instances[self.any_instance()]
+        pid = self.signal(edge, "STOP")
+        for name in filter(self.is_netns, (name for name, where in self.instances.items() if where == edge)):
+            in_host(name, "ip", "link", "delete", "in")
+        in_host(edge, "kill", "-KILL", pid)
+        eventually(lambda: (now := status_by_node()[edge]).get("ready") and now["pid"] != pid, f"{edge} is back", 60)
+        self.await_instances()
+        return edge
+
+    def await_instances(self):
+        eventually(lambda: all(in_host(name, "ip", "link", "show", "in", check=False).returncode == 0 for name in filter(self.is_netns, self.instances))
+                   and all(each["phase"] == "running" for each in glocal_json("vnf", "instances")["instances"]), "all instances run", 60)
+
+    def roam(self):
+        """a host roams"""
+        host = self.dice.choice(sorted(HOMES))
+        old, new = self.places[host], self.dice.choice([each for each in (host, *self.cafes) if each not in self.places.values()] or [None])
+        if new is None:
+            return "nowhere"
+        self.places[host] = new
+        home, there = HOMES[host], (HOMES | self.cafes)[new]
+        # The cable is its own or a cafe's, which gets it back afterwards.
+        shell = ["ip link set eth0 down; ip address flush eth0; ip link set eth0 name home" if old == host else f"ip link set eth0 netns {old}",
+                 "ip link set home name eth0" if new == host else f"nsenter --net=/run/netns/{new} ip link set eth0 netns $$",
+                 f"ip link set eth0 up; ip address add 10.{home}.0.7/32 dev eth0; ip address add 2001:db8:{home}::7/128 dev eth0 nodad",
+                 f"ip route add default via 10.{there}.0.1 dev eth0 onlink; ip route add default via 2001:db8:{there}::1 dev eth0 onlink"]
+        in_host(host, "sh", "-ec", "; ".join(shell))
+        for address, length in (f"10.{home}.0.7", 32), (f"2001:db8:{home}::7", 128):
+            eventually(lambda: self.is_known_at(host, address, length, new), f"{address} is known at {new}", 30)
+        return f"{host} to {new}"
+
+    def is_known_at(self, host, address, length, place):
+        # One that only listens is found by nobody. It says something when it comes, as any does.
+        in_host(host, "bash", "-c", f"echo > /dev/udp/{'2001:db8:99::1' if length == 128 else '10.99.0.1'}/9")
+        row = subprocess.run([GLOCAL, "get", "mappings", f"{self.service['tenant']}/{address}/{length}", "--raw"], capture_output=True).stdout
+        return self.edge_of[place].encode() in row
+
+    def wait(self):
+        """what is not used is forgotten"""
+        time.sleep(IDLE_S + 1)
+        return f"{IDLE_S + 1} s"
 
     def upgrade(self):
         """a node is upgraded"""
@@ -261,12 +332,28 @@ class Churn:
 
     def break_instance(self):
         """an instance stops forwarding"""
-        name = self.dice.choice(sorted(filter(self.is_netns, self.instances)))
+        name = self.any_instance()
+        if not self.is_netns(name):
+            return self.kill_function(name)
         if self.classes[int(name[1])]["stateful"]:
             self.forgetful.add(name)
         in_host(name, "ip", "link", "set", "out", "down")
         eventually(lambda: ",UP" in in_host(name, "ip", "link", "show", "out", check=False).stdout, f"{name} is made anew", 60)
-        eventually(lambda: all(each["phase"] == "running" for each in glocal_json("vnf", "instances")["instances"]), f"{name} runs", 60)
+        self.await_instances()
+        return name
+
+    def kill_function(self, name):
+        def process():
+            return record.read_text().split()[:1] if record.exists() else None
+
+        edge = self.instances[name]
+        record = pathlib.Path(run_directory(), CLUSTER, f"{edge}.vnfs", "memif", f"{name}.pid")
+        function, its_edge = eventually(process, f"{name} runs", 60), status_by_node()[edge]["pid"]
+        in_host(edge, "kill", "-KILL", *function)
+        eventually(lambda: process() and process() != function, f"{name} is made anew", 60)
+        if status_by_node()[edge].get("pid") != its_edge:
+            raise Failure(f"{name} took {edge} along")
+        self.await_instances()
         return name
 
     def move(self):
@@ -308,11 +395,15 @@ def hears_all(edge):
     return shown.returncode == 0 and "does not answer" not in json.loads(shown.stdout)["actors"][0]["state"].values()
 
 
-def rows_of(datagram_flows, connections):
-    """Paths by flow, when all have their rows."""
+def all_rows():
+    """Paths by flow; None while the store does not say."""
     listed = glocal("flow", "ls", "-o", "json", check=False)
-    rows = {each["tuple"]: each["path"] for each in json.loads(listed.stdout)["flows"]} if listed.returncode == 0 else {}
-    rows = {flow: path for flow, path in rows.items() if flow.startswith("udp ") or flow in connections}
+    return {each["tuple"]: each["path"] for each in json.loads(listed.stdout)["flows"]} if listed.returncode == 0 else None
+
+
+def rows_of(datagram_flows, connections):
+    """Those of the flows that go on, when all have one."""
+    rows = {flow: path for flow, path in (all_rows() or {}).items() if flow.startswith("udp ") and flow.endswith(":7") or flow in connections}
     return rows if len(rows) == datagram_flows + len(connections) else None
 
 
@@ -327,13 +418,13 @@ def scenario(report, directory, seed, rounds):
         start_in_host("server", "/usr/bin/python3", "-c", program, *SERVER).stdout.readline()
     asker, caller = talk_to(ASKER), talk_to(CALLER)
     what = f"{len(churn.edges)} edges, chain {' '.join(churn.service['chain'])}, {churn.instances}"
-    chains = {churn.marks()}  # since the last look: a flow that begins just after a change may have the one from before
+    chains = churn.marks()  # since the last look: a flow that begins just after a change may have the one from before
     rows, paths = {}, {}
     for left in range(rounds, -1, -1):
         began = time.monotonic()
         # Until then a path that is just beginning may yet be led past an edge that is back.
         eventually(lambda: all(map(hears_all, churn.edges)), f"{what}: all edges answer", 30)
-        print("begin", *chains, file=asker.stdin, flush=True)
+        print("begin" if left else "end", *chains, file=asker.stdin, flush=True)
         seen = json.loads(asker.stdout.readline())
         if seen["silent"] or seen["wrong"]:
             fail(json.dumps(seen))
@@ -343,17 +434,21 @@ def scenario(report, directory, seed, rounds):
             fail(f"broken: {broken}")
         before, rows = rows, eventually(lambda: rows_of(seen["flows"], connections), f"{what}: each flow has its row in the store", 30)
         if anew := [flow for flow, path in rows.items() if before.get(flow, path) != path]:
-            fail(f"decided anew: {anew}")
+            fail(f"decided anew: {[(flow, before[flow], rows[flow]) for flow in anew]}")
         paths = {each["id"]: each["instances"] for each in glocal_json("chain", "ls")["paths"]}
         report.check(True, what, f"{seen['flows']} flows and {len(connections)} connections after {time.monotonic() - began:.1f} s")
-        what, chains = "", {churn.marks()}
+        what, chains = "", churn.marks()
         churn.forgetful.clear()
         for _ in range(churn.dice.choice((1, 1, 2, 3)) if left else 0):
             step = churn.dice.choice((churn.kill, churn.kill_cut_off, churn.kill_actor, churn.kill_actor, churn.kill_actor, churn.pause, churn.cut,
                                       churn.cut, churn.break_instance, churn.move, churn.move, churn.replace, churn.change, churn.upgrade,
-                                      churn.drain_store))
+                                      churn.drain_store, churn.kill_with_instances, churn.roam, churn.roam, churn.roam, churn.wait))
             what += f"{'; ' if what else ''}{step.__doc__}: {step()}"
-            chains |= {churn.marks()}
+            chains |= churn.marks()
+    what = "at the end"
+    eventually(lambda: (rows := all_rows()) and not any(flow.endswith(":9") for flow in rows), "flows that have ended leave no rows", IDLE_S + 20)
+    eventually(lambda: rows_of(seen["flows"], connections), "the others keep theirs", 30)
+    report.check(True, "flows that have ended leave no rows, and the others keep theirs", "")
 
 
 def main():
