@@ -165,7 +165,7 @@ TEST_CASE("a module erases the rows that the one before it has left, and none of
   };
   const auto before = row().value().version;
   w.tell(dataplane::flow_listed{0, w.end.forward, w.end.path});
-  w.pass(15s);
+  w.pass(20s);
   CHECK_FALSE(w.published(second));
   CHECK(row().value().version == before);
 }

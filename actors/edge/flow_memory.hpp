@@ -64,9 +64,15 @@ public:
   /// Calls `visit(flow)` for each. REQUIRES: none is added or taken out meanwhile.
   template <class Visit>
   void for_each(Visit&& visit) {
-    for (const auto& part : parts_)
-      part.for_each([&](std::uint32_t number) { visit(flow_at(number)); });
+    for (std::size_t which = 0; which < parts; ++which)
+      for_each_of(which, visit);
   }
+  /// The same for those of one of `parts`, which are about as large as each other.
+  template <class Visit>
+  void for_each_of(std::size_t which, Visit&& visit) {
+    parts_[which].for_each([&](std::uint32_t number) { visit(flow_at(number)); });
+  }
+  static constexpr std::size_t parts = 256;
 
 private:
   static constexpr std::size_t chunk = 4096;
@@ -81,7 +87,7 @@ private:
     return pool_[(number - 1) / chunk][(number - 1) % chunk];
   }
 
-  std::array<part, 256> parts_;
+  std::array<part, parts> parts_;
   std::vector<std::unique_ptr<remembered_flow[]>> pool_;
   /// Of the pool, those that came back, and how many were ever in use.
   std::vector<std::uint32_t> free_;

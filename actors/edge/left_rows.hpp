@@ -7,37 +7,37 @@
 
 #include "actors/edge/flow_memory.hpp"
 
-#include <algorithm>
 #include <deque>
 #include <map>
 #include <mutex>
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace glocal::actors {
 
 class left_rows {
 public:
-  /// Nothing is kept for a service that is not open().
-  void add(const std::string& service, const std::vector<connection_key>& flows) {
+  /// Nothing is kept for a service that is not open(). No flow is looked at: new flows wait for the next module, and
+  /// listing a million cost a subscriber 17 of them (scripts/bench edge).
+  void add(const std::string& service, flow_memory&& remembered, std::vector<connection_key> others) {
     const std::lock_guard lock{mutex_};
-    const auto its = by_service_.find(service);
-    if (its == by_service_.end())
-      return;
-    if (its->second.size() > most_from_before)
-      its->second.resize(most_from_before);
-    its->second.insert(its->second.end(), flows.begin(), flows.end());
+    if (const auto its = by_service_.find(service); its != by_service_.end() && its->second.size() < most_modules)
+      its->second.push_back({std::move(remembered), std::move(others)});
   }
 
-  /// Up to `most`; none when all are taken.
-  [[nodiscard]] std::vector<connection_key> take(const std::string& service, std::size_t most) {
+  /// Some, or by chance none; nothing when all are taken.
+  [[nodiscard]] std::optional<std::vector<connection_key>> take(const std::string& service) {
     const std::lock_guard lock{mutex_};
     const auto its = by_service_.find(service);
-    if (its == by_service_.end())
-      return {};
-    const auto end = its->second.begin() + static_cast<std::ptrdiff_t>(std::min(most, its->second.size()));
-    std::vector<connection_key> out{its->second.begin(), end};
-    its->second.erase(its->second.begin(), end);
+    if (its == by_service_.end() || its->second.empty())
+      return std::nullopt;
+    auto& first = its->second.front();
+    auto out = std::exchange(first.others, {});
+    first.remembered.for_each_of(first.next_part, [&](const remembered_flow& flow) { out.push_back(flow.of); });
+    if (++first.next_part == flow_memory::parts)
+      its->second.pop_front();
     return out;
   }
 
@@ -52,11 +52,16 @@ public:
   }
 
 private:
-  /// Of modules whose successors ended too soon to look. Else each would add all flows of the edge once more.
-  static constexpr std::size_t most_from_before = std::size_t{1} << 20;
+  struct of_module {
+    flow_memory remembered;
+    std::vector<connection_key> others;
+    std::size_t next_part = 0;
+  };
+  /// Whose successors ended too soon to look; each may have all flows of the edge. The rows of more stay.
+  static constexpr std::size_t most_modules = 4;
 
   std::mutex mutex_;
-  std::map<std::string, std::deque<connection_key>> by_service_;
+  std::map<std::string, std::deque<of_module>> by_service_;
 };
 
 } // namespace glocal::actors

@@ -24,9 +24,8 @@ constexpr std::chrono::milliseconds retry_pause{500};
 constexpr std::size_t publication_window = 1024;
 /// When the switch has told of no flow for so long, it has told of all. If not, the row of a later one is put back.
 constexpr std::chrono::seconds listing_silence{5};
-/// Left rows that are looked at between two other messages, and the pause before the next ones.
-constexpr std::size_t left_rows_at_once = 1024;
-constexpr std::chrono::milliseconds left_rows_pause{2};
+/// Between two parts of the left rows, for new flows.
+constexpr std::chrono::milliseconds left_rows_pause{10};
 
 } // namespace
 
@@ -127,13 +126,11 @@ void service_module::take_over(const flows_listed& listed) {
 
 void service_module::on_exit() {
   std::vector<connection_key> left;
-  left.reserve(flows_.size() + eraser_.size());
-  flows_.for_each([&](const remembered_flow& flow) { left.push_back(flow.of); });
   eraser_.list(left);
   for (const auto& flows : proposed_)
     for (const auto& flow : flows)
       left.push_back({flow.packet.tenant, flow.packet.tuple});
-  settings_.left_rows->add(settings_.service.name, left);
+  settings_.left_rows->add(settings_.service.name, std::exchange(flows_, {}), std::move(left));
 }
 
 void service_module::erase_left_rows() {
@@ -141,13 +138,14 @@ void service_module::erase_left_rows() {
     delayed_send(this, listing_silence, left_rows_due{});
     return;
   }
-  const auto left = settings_.left_rows->take(settings_.service.name, left_rows_at_once);
-  for (const auto& of : left)
+  const auto left = settings_.left_rows->take(settings_.service.name);
+  if (!left)
+    return;
+  for (const auto& of : *left)
     if (flows_.find(of) == nullptr)
       eraser_.add(of, 0);
   eraser_.flush();
-  if (!left.empty())
-    delayed_send(this, left_rows_pause, left_rows_due{});
+  delayed_send(this, left_rows_pause, left_rows_due{});
 }
 
 void service_module::await_publication(remembered_flow& flow) {
