@@ -103,11 +103,11 @@ def syn_retransmissions(host):
     return tcp_counters(host)["TCPSynRetrans"]
 
 
-def lost_segments(host):
-    """Segments its connections had to send again because they were lost: of those that were not, the other end says so
-    (RFC 2883)."""
-    now = tcp_counters(host)
-    return now["RetransSegs"] - now["TCPDSACKRecv"] - now["TCPDSACKOfoRecv"]
+def missing_segments(one, other):
+    """TCP segments that two hosts, which talk to nobody else, have sent and not received: the lost ones, and those under way.
+    Each receiver is read before its sender, so that later segments hide no loss."""
+    first, theirs, last = tcp_counters(one), tcp_counters(other), tcp_counters(one)
+    return sum(sender["OutSegs"] + sender["RetransSegs"] - receiver["InSegs"] for receiver, sender in ((first, theirs), (theirs, last)))
 
 
 def dropped_by_nft(host):

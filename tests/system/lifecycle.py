@@ -8,7 +8,8 @@ import threading
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts" / "demo.d"))
 
 from figure3 import CLUSTER, CONFIG, EDGES, GOOD, HARMLESS_DROPS, MALICIOUS, WebSites  # noqa: E402
-from lab import await_edges, eventually, glocal, glocal_json, in_host, interface_counters, lost_segments, run_scenario, status_by_node  # noqa: E402
+from lab import (Failure, await_edges, eventually, glocal, glocal_json, in_host, interface_counters, missing_segments, run_scenario,  # noqa: E402
+                 status_by_node)
 from page_requests import Requests  # noqa: E402
 
 # Lets through the connections it saw begin, and no others: one that moves has to take its list along.
@@ -136,7 +137,18 @@ def check_drivers(report, directory):
                  f"{done.stdout} B, {crossed} packets into the program")
 
 
+def lost_since(missing):
+    """Segments that never arrive, of either direction. Retransmissions would not tell: a move reorders, and TCP then
+    repeats segments that were only late."""
+    try:
+        eventually(lambda: missing_segments("subscriber", "web") <= missing, "what is under way arrives", patience_s=10)
+    except Failure:
+        return missing_segments("subscriber", "web") - missing
+    return 0
+
+
 def check_moves(report, directory):
+    drops, missing = dropped(), missing_segments("subscriber", "web")
     body = directory / "long.bin"
     slow = threading.Thread(target=lambda: in_host("subscriber", "curl", "--silent", "--limit-rate", "60k", "--max-time", "90",
                                                    f"http://{GOOD}/body.bin", "--output", body, check=False))
@@ -147,18 +159,18 @@ def check_moves(report, directory):
         report.check(moved.returncode == 0 and instances()[instance]["node"] == to, f"{instance} moves to {to}",
                      f"exit {moved.returncode} {moved.stderr.strip()[-80:]}")
 
-    drops, before = dropped(), lost_segments("web")
     with Requests() as requests:
         move("opt-1", "dc1")
         requests.more()
         move("opt-1", "dc2")
-        lost = lost_segments("web") - before
-        report.check(dropped() == drops and lost <= 0, "moves of a function without state lose no packet",
-                     f"{lost} segments lost, drops {dropped()}")
+    requests.check(report, "while a function without state moved")
+    lost = lost_since(missing)
+    report.check(dropped() == drops and lost == 0, "moves of a function without state lose no packet", f"{lost} segments lost, drops {dropped()}")
+    with Requests() as requests:
         move("fw-1", "dc2")
         move("fw-2", "dc2")
         requests.more()
-    requests.check(report, "while functions moved")
+    requests.check(report, "while functions with state moved")
     slow.join()
     whole = (directory / "www" / "body.bin").read_bytes()
     report.check(body.read_bytes() == whole, "a download whose firewall moved, and knew it again, arrived whole", f"{body.stat().st_size} B")
