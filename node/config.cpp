@@ -79,26 +79,22 @@ bool node_config::uses_real_devices() const noexcept {
          std::any_of(attachments.begin(), attachments.end(), [](const auto& one) { return !one.interface.empty(); });
 }
 
-std::size_t node_config::devices() const {
+std::size_t node_config::cards() const {
   std::set<std::string_view> named;
-  std::size_t made = 0;
-  const auto count = [&](const auto& port) {
-    if (port.interface.empty())
-      ++made;
-    else
-      named.insert(port.interface);
-  };
   for (const auto* port : underlay_ports())
-    count(*port);
-  std::ranges::for_each(attachments, count);
-  return made + named.size();
+    named.insert(port->interface);
+  for (const auto& port : attachments)
+    named.insert(port.interface);
+  return static_cast<std::size_t>(std::ranges::count_if(named, [](auto each) { return each.starts_with("pci:"); }));
 }
 
 std::size_t node_config::most_instances() const {
-  const auto left = [](std::size_t most, std::size_t taken) { return most - std::min(most, taken); };
-  return std::min(left(dataplane::max_devices, devices()),
-                  left(dataplane::max_ports, underlay_ports().size() + attachments.size())) /
-         2;
+  const std::size_t ports = dataplane::max_ports;
+  return (ports - std::min(ports, underlay_ports().size() + attachments.size())) / 2;
+}
+
+std::size_t node_config::most_memif_instances() const {
+  return (dataplane::max_devices - std::min(dataplane::max_devices, cards())) / 2;
 }
 
 std::vector<const underlay_port*> node_config::underlay_ports() const {

@@ -124,10 +124,11 @@ struct node_config {
   [[nodiscard]] bool uses_real_devices() const noexcept;
   /// All ports into the underlay, the preferred one first; none but on edges.
   [[nodiscard]] std::vector<const underlay_port*> underlay_ports() const;
-  /// That its underlay and its attachments are on: the VLANs of a trunk have one.
-  [[nodiscard]] std::size_t devices() const;
-  /// How many VNF instances its switch has ports and devices left for.
+  /// That its underlay and its attachments are on, and DPDK drives: the VLANs of a trunk have one.
+  [[nodiscard]] std::size_t cards() const;
+  /// How many VNF instances its switch has ports left for, and how many of those may be of driver `memif`.
   [[nodiscard]] std::size_t most_instances() const;
+  [[nodiscard]] std::size_t most_memif_instances() const;
 };
 
 /// Link between two routers of the underlay; the lower host address of `subnet` is the first router's.

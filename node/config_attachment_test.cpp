@@ -63,12 +63,12 @@ nodes:
   CHECK_THAT(errors_of(card + "', vlan: 7", card + ",a=1', vlan: 8"), Catch::Contains("another port has this card as"));
 }
 
-TEST_CASE("an edge has no more devices than DPDK has room for, with those of its instances") {
-  const auto errors_of = [](int attachments, bool is_trunk, int instances) {
+TEST_CASE("an edge has no more ports than its switch has room for, and no more devices than DPDK") {
+  const auto errors_of = [](int attachments, bool are_cards, int instances, const std::string& vnf_class = "firewall") {
     std::string text = R"(cluster: lab
 management: 10.255.0.0/24
 underlay: {routers: [north]}
-vnf_classes: [{name: firewall}]
+vnf_classes: [{name: firewall}, {name: filter, driver: memif, setup: [filter]}]
 nodes:
   - name: west
     roles: [edge, store, mano]
@@ -78,20 +78,22 @@ nodes:
 )";
     for (int i = 1; i <= attachments; ++i) {
       const auto number = std::to_string(i);
-      text += "      - {name: a" + number + ", gateway: 10." + number + ".0.1/24, interface: eth" +
-              (is_trunk ? "1, vlan: " : "") + number + "}\n";
+      text += "      - {name: a" + number + ", gateway: 10." + number +
+              ".0.1/24, interface: " + (are_cards ? "'pci:" + std::to_string(1000 + i) + ":3b:00.0'" : "eth" + number) +
+              "}\n";
     }
     for (int i = 0; i < instances; ++i)
-      text += (i == 0 ? "instances:\n  - {name: fw-" : "  - {name: fw-") + std::to_string(i) +
-              ", class: firewall, node: west}\n";
+      text += (i == 0 ? "instances:\n  - {name: fw-" : "  - {name: fw-") + std::to_string(i) + ", class: " + vnf_class +
+              ", node: west}\n";
     const auto loaded = load_cluster(text, "lab.yaml");
     return loaded ? "" : to_string(loaded.error().front());
   };
-  CHECK(errors_of(31, false, 0).empty());
-  CHECK_THAT(errors_of(32, false, 0), Catch::Contains("33 devices, and an edge has at most 32"));
-  CHECK(errors_of(100, true, 15).empty());
-  CHECK_THAT(errors_of(100, true, 16), Catch::Contains("has room for 15 instances"));
-  CHECK_THAT(errors_of(250, true, 3), Catch::Contains("has room for 2 instances"));
+  CHECK(errors_of(32, true, 100).empty());
+  CHECK_THAT(errors_of(33, true, 0), Catch::Contains("33 cards, and DPDK drives at most 32"));
+  CHECK(errors_of(1, false, 127).empty());
+  CHECK_THAT(errors_of(250, false, 3), Catch::Contains("has room for 2 instances"));
+  CHECK(errors_of(100, false, 16, "filter").empty());
+  CHECK_THAT(errors_of(2, true, 16, "filter"), Catch::Contains("has room for 15 instances on memif"));
 }
 
 } // namespace glocal::node

@@ -403,11 +403,11 @@ private:
       report_.error({"nodes", i, "attachments"},
                     std::to_string(count) + " ports, and an edge has at most " + std::to_string(dataplane::max_ports),
                     "give some to another edge; each VNF instance here takes two more");
-    else if (node.devices() > dataplane::max_devices)
+    else if (node.cards() > dataplane::max_devices)
       report_.error({"nodes", i, "attachments"},
-                    std::to_string(node.devices()) + " devices, and an edge has at most " +
+                    std::to_string(node.cards()) + " cards, and DPDK drives at most " +
                         std::to_string(dataplane::max_devices),
-                    "make some VLANs of one device; each VNF instance here takes two more");
+                    "make some VLANs of one card, or leave them to the kernel");
     std::map<std::pair<std::string_view, std::uint16_t>, std::string> owners;
     std::map<std::string_view, std::string_view> spellings;
     const auto claim_link = [&](const auto& port, std::string owner, yaml_path at) {
@@ -431,10 +431,11 @@ private:
   }
 
   void check_instances() {
-    std::map<std::string_view, std::size_t> hosted;
+    std::map<std::string_view, std::size_t> hosted, on_memif;
     for (std::size_t i = 0; i < config_.instances.size(); ++i) {
       const auto& instance = config_.instances[i];
-      refers(classes_, instance.vnf_class, {"instances", i, "class"}, "VNF class");
+      const bool is_memif = refers(classes_, instance.vnf_class, {"instances", i, "class"}, "VNF class") &&
+                            config_.vnf_classes[classes_.at(instance.vnf_class)].driver == "memif";
       if (!refers(nodes_, instance.node, {"instances", i, "node"}, "node"))
         continue;
       const auto& node = config_.nodes[nodes_.at(instance.node)];
@@ -442,11 +443,16 @@ private:
         report_.error({"instances", i, "node"}, "node " + quoted(node.name) + " is no edge",
                       "VNF instances run at edges");
       else if (hosted[node.name]++ == node.most_instances())
+        report_.error(
+            {"instances", i, "node"},
+            "edge " + quoted(node.name) + " has room for " + std::to_string(node.most_instances()) + " instances",
+            "each takes two of its " + std::to_string(dataplane::max_ports) + " ports; give this one to another edge");
+      else if (is_memif && on_memif[node.name]++ == node.most_memif_instances())
         report_.error({"instances", i, "node"},
-                      "edge " + quoted(node.name) + " has room for " + std::to_string(node.most_instances()) +
-                          " instances",
-                      "each takes two of its " + std::to_string(dataplane::max_devices) + " devices and " +
-                          std::to_string(dataplane::max_ports) + " ports; give this one to another edge");
+                      "edge " + quoted(node.name) + " has room for " + std::to_string(node.most_memif_instances()) +
+                          " instances on memif",
+                      "each takes two of DPDK's " + std::to_string(dataplane::max_devices) +
+                          " devices; give this one to another edge");
     }
   }
 

@@ -13,10 +13,15 @@ std::set<std::string> taken_names(const cluster_config& config) {
   return out;
 }
 
+mano::host_node host_node_of(const node_config& edge) {
+  return {edge.name, edge.underlay->rloc.address, edge.resources,
+          true,      edge.most_instances(),       edge.most_memif_instances()};
+}
+
 actors::mano_settings mano_settings_of(const cluster_config& config) {
   actors::mano_settings out{config.services, config.vnf_classes, config.instances};
   for (const auto* edge : config.nodes_with(role::edge))
-    out.nodes.push_back({edge->name, edge->underlay->rloc.address, edge->resources, true, edge->most_instances()});
+    out.nodes.push_back(host_node_of(*edge));
   out.reserved = taken_names(config);
   return out;
 }

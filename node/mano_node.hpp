@@ -15,4 +15,7 @@ namespace glocal::node {
 /// Names that no instance may have: `glocal exec` finds instances among nodes, routers and hosts.
 [[nodiscard]] std::set<std::string> taken_names(const cluster_config& config);
 
+/// REQUIRES: it is an edge.
+[[nodiscard]] mano::host_node host_node_of(const node_config& edge);
+
 } // namespace glocal::node

@@ -145,7 +145,7 @@ private:
                                     return false;
                                   return ::socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, htons(ETH_P_ALL)) >= 0;
                                 }),
-                                "net_af_packet's kind can be opened"));
+                                "they can be opened"));
     std::string name = "/tmp/glocal-doctor.XXXXXX";
     const auto* directory = ::mkdtemp(name.data());
     if (directory == nullptr) {
@@ -190,7 +190,7 @@ private:
   void libraries() {
     bool all = true;
     std::string missing;
-    for (const std::string driver : {"net_af_packet", "net_tap"}) {
+    for (const std::string driver : {"net_memif", "net_tap"}) {
       glob_t match{};
       const auto pattern = "/usr/lib/*/librte_" + driver + ".so*";
       const bool there = ::glob(pattern.c_str(), 0, nullptr, &match) == 0;
@@ -200,7 +200,7 @@ private:
       all = all && there;
     }
     found_.push_back({"DPDK drivers", all, false,
-                      all ? "net_af_packet net_tap" : "missing: " + missing + "; scripts/setup installs DPDK"});
+                      all ? "net_memif net_tap" : "missing: " + missing + "; scripts/setup installs DPDK"});
     std::error_code failure;
     const auto daemon = fs::read_symlink("/proc/self/exe", failure).parent_path() / "glocald";
     const bool there = ::access(daemon.c_str(), X_OK) == 0;

@@ -130,6 +130,14 @@ TEST_CASE("a new instance goes where there is room, away from its like, to the e
   nodes[0].most_instances = 1;
   CHECK(place_of(big, {}) == "a");
   CHECK(place_of(big, {{"1", "small", "a", {}}}) == "b");
+  auto shared = big;
+  shared.name = "shared";
+  shared.driver = "memif";
+  const host_node narrow{.name = "a", .rloc = {}, .most_memif_instances = 1};
+  const std::vector<model::vnf_instance> plain{{"1", "big", "a", {}}}, on_memif{{"1", "shared", "a", {}}};
+  CHECK(has_ports_for(shared, narrow, plain, std::array{big, shared}));
+  CHECK(has_ports_for(big, narrow, on_memif, std::array{big, shared}));
+  CHECK_FALSE(has_ports_for(shared, narrow, on_memif, std::array{big, shared}));
   nodes[0].is_up = false;
   CHECK(place_of(big, {}) == "b");
   CHECK(place(big, {}, {}, classes) == nullptr);

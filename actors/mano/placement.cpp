@@ -38,18 +38,25 @@ double fullness(const host_node& node, const model::vnf_class& vnf_class,
 
 } // namespace
 
+bool has_ports_for(const model::vnf_class& vnf_class, const host_node& node,
+                   std::span<const model::vnf_instance> instances, class_list classes) {
+  const auto is_memif = [](const model::vnf_class* of) { return of != nullptr && of->driver == "memif"; };
+  std::size_t all = 0, on_memif = 0;
+  for (const auto& each : instances)
+    if (each.node == node.name || each.next_node == node.name || std::ranges::count(each.former_nodes, node.name) > 0) {
+      ++all;
+      on_memif += is_memif(find_class(classes, each.vnf_class)) ? 1 : 0;
+    }
+  return all < node.most_instances && (!is_memif(&vnf_class) || on_memif < node.most_memif_instances);
+}
+
 const host_node* place(const model::vnf_class& vnf_class, std::span<const host_node> nodes,
                        std::span<const model::vnf_instance> instances, class_list classes) {
   const host_node* best = nullptr;
   std::tuple<std::ptrdiff_t, double, std::string_view> least;
   for (const auto& node : nodes) {
     const auto full = fullness(node, vnf_class, instances, classes);
-    // One that has left has its ports until it is retired.
-    const auto with_ports = std::ranges::count_if(instances, [&](const auto& each) {
-      return each.node == node.name || each.next_node == node.name ||
-             std::ranges::count(each.former_nodes, node.name) > 0;
-    });
-    if (!node.is_up || full > 1 || static_cast<std::size_t>(with_ports) >= node.most_instances)
+    if (!node.is_up || full > 1 || !has_ports_for(vnf_class, node, instances, classes))
       continue;
     const auto alike = std::count_if(instances.begin(), instances.end(), [&](const auto& each) {
       return each.vnf_class == vnf_class.name && (each.node == node.name || each.next_node == node.name);

@@ -20,12 +20,17 @@ struct host_node {
   model::vnf_resources resources{};
   /// Reached now.
   bool is_up = true;
-  /// That its switch has ports for.
-  std::size_t most_instances = SIZE_MAX;
+  /// That its switch has ports for; and of those, that DPDK has devices for.
+  std::size_t most_instances = SIZE_MAX, most_memif_instances = SIZE_MAX;
 };
 
 /// What instances of each class take, by the class's name.
 using class_list = std::span<const model::vnf_class>;
+
+/// Whether its switch can open the arms of one more instance of `vnf_class`. One that moves there counts already, one
+/// that has left until it is retired.
+[[nodiscard]] bool has_ports_for(const model::vnf_class& vnf_class, const host_node& node,
+                                 std::span<const model::vnf_instance> instances, class_list classes);
 
 /// The node for one more instance of `vnf_class`; null when none has room. Instances of unknown classes take nothing.
 /// Cost: O(nodes * instances).

@@ -1,5 +1,5 @@
 add_executable(bench_switch bench_switch.cpp environment.cpp latency.cpp match_rows.cpp peers.cpp subject.cpp workload.cpp)
-target_link_libraries(bench_switch PRIVATE glocal_plot glocal_switch glocal_classify glocal_wire_testing glocal_child_process glocal_flags CLI11::CLI11
+target_link_libraries(bench_switch PRIVATE glocal_plot glocal_dpdk glocal_classify glocal_wire_testing glocal_child_process glocal_flags CLI11::CLI11
                                            nlohmann_json::nlohmann_json PkgConfig::DPDK)
 target_compile_definitions(bench_switch PRIVATE PEERS_SCRIPT="${CMAKE_CURRENT_SOURCE_DIR}/peers.py")
 

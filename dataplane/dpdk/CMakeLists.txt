@@ -1,5 +1,5 @@
 glocal_library(glocal_dpdk
-  SOURCES eal.cpp lcore_loop.cpp lcores.cpp memif_guard.cpp port.cpp rx_ledger.cpp two_armed.cpp without_fanout.cpp
+  SOURCES eal.cpp lcore_loop.cpp lcores.cpp memif_guard.cpp packet_socket.cpp port.cpp rx_ledger.cpp two_armed.cpp
   LINKS glocal_switch)
 # Private: its include paths and -march stay in this folder; the libraries are linked all the same.
 target_link_libraries(glocal_dpdk PRIVATE PkgConfig::DPDK)

@@ -36,9 +36,9 @@ switch_config with_clock(switch_config tables) noexcept {
 
 lcore_loop::lcore_loop(const lcore_config& config, std::size_t here, lcore_channel& channel, rss_stage& stage,
                        rte_mempool& buffers)
-    : config_{config}, here_{here}, channel_{channel}, stage_{stage}, sink_{buffers}, switch_{with_clock(config.tables),
-                                                                                              channel, monotonic_ns()},
-      epoll_{epoll_create1(EPOLL_CLOEXEC)}, wake_{eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)} {}
+    : config_{config}, here_{here}, channel_{channel}, stage_{stage}, sink_{buffers, &channel.mutable_counters()},
+      switch_{with_clock(config.tables), channel, monotonic_ns()}, epoll_{epoll_create1(EPOLL_CLOEXEC)},
+      wake_{eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)} {}
 
 void lcore_loop::run() noexcept {
   pthread_setname_np(pthread_self(), config_.name.substr(0, 15).c_str());
@@ -106,8 +106,8 @@ void lcore_loop::note_burst(rx_queue& from, std::size_t frames) noexcept {
   const auto missed = may_have_missed ? from.device->take_missed() : 0;
   if (missed > 0)
     count_drops(drop_reason::rx_ring_full, missed);
-  if (from.dealt_with != nullptr && frames + missed > 0)
-    from.dealt_with->add(frames + missed);
+  if (const auto gone = from.dealt_with != nullptr ? from.socket->take_finished() + missed : 0; gone > 0)
+    from.dealt_with->add(gone);
 }
 
 void lcore_loop::announce(rx_queue& on) noexcept {
@@ -125,23 +125,38 @@ void lcore_loop::announce(rx_queue& on) noexcept {
   on.unannounced.reset();
 }
 
-bool lcore_loop::receive(rx_queue& from) noexcept {
-  if (from.unannounced.any())
-    announce(from);
+std::size_t lcore_loop::read_ethdev(const rx_queue& from, received_packets<rx_burst_packets>& into) noexcept {
   std::array<rte_mbuf*, rx_burst_packets> buffers;
   const auto count = receive_burst(from.ethdev, from.queue, buffers);
-  note_burst(from, count);
-  if (count == 0)
-    return false;
-  received_packets<rx_burst_packets> burst;
   const auto native = ports_.native_of(from.id);
   for (std::uint16_t i = 0; i < count; ++i)
     if (rte_pktmbuf_linearize(buffers[i]) == 0)
-      burst.add(to_packet(buffers[i], native));
+      into.add(to_packet(buffers[i], native));
     else { // longer than one buffer: no port of ours carries it on
       count_drops(drop_reason::mtu_exceeded, 1);
       rte_pktmbuf_free(buffers[i]);
     }
+  return count;
+}
+
+std::size_t lcore_loop::read_socket(const rx_queue& from, received_packets<rx_burst_packets>& into) noexcept {
+  std::size_t count = 0;
+  for (packet frame; count < rx_burst_packets && from.socket->receive(frame, sink_, channel_.mutable_counters());
+       ++count) {
+    frame.in_port = ports_.native_of(from.id);
+    into.add(frame);
+  }
+  return count;
+}
+
+bool lcore_loop::receive(rx_queue& from) noexcept {
+  if (from.unannounced.any())
+    announce(from);
+  received_packets<rx_burst_packets> burst;
+  const auto count = from.socket != nullptr ? read_socket(from, burst) : read_ethdev(from, burst);
+  note_burst(from, count);
+  if (count == 0)
+    return false;
   auto frames = burst.view();
   if (ports_.is_trunk(from.id))
     frames = frames.first(ports_.sort(from.id, frames, sink_, channel_.mutable_counters()));
@@ -162,12 +177,12 @@ bool lcore_loop::take_from_others() noexcept {
 bool lcore_loop::change_ports() noexcept {
   bool changed = false;
   for (port_change change; changes.pop(change); changed = true) {
-    if (change.ethdev == no_ethdev)
+    if (change.device == nullptr)
       end_to_receive(change.id);
     else if (change.rx_queue != port_change::no_queue)
       begin_to_receive(change);
     sink_.attach(change.id, change.out);
-    if (change.ethdev == no_ethdev)
+    if (change.device == nullptr)
       (void)done.push(port_change{change});
   }
   return changed;
@@ -178,9 +193,9 @@ void lcore_loop::begin_to_receive(const port_change& change) noexcept {
   if (!ports_.has_ports(device)) {
     const bool can_wake = change.wake_descriptor >= 0 && watch(change.wake_descriptor);
     take_signals_of(change.wake_descriptor);
-    queues_[queue_count_++] = {device,          change.ethdev,
-                               change.rx_queue, can_wake ? change.wake_descriptor : -1,
-                               change.device,   change.account.dealt_with};
+    queues_[queue_count_++] = {
+        device,        change.device->ethdev(), change.rx_queue,          can_wake ? change.wake_descriptor : -1,
+        change.device, change.device->socket(), change.account.dealt_with};
     blind_queues_ += can_wake ? 0 : 1;
   }
   count_drops(drop_reason::edge_down, change.account.lost);

@@ -5,6 +5,7 @@
 // Threading: run() on the lcore's own thread; wake, stop and the rings `changes` and `done` are for the agent's; wake
 // also for other lcores. Private to this folder: includes DPDK.
 
+#include "dataplane/dpdk/descriptor.hpp"
 #include "dataplane/dpdk/lcores.hpp"
 #include "dataplane/dpdk/mbuf_sink.hpp"
 #include "dataplane/dpdk/rx_ledger.hpp"
@@ -15,39 +16,19 @@
 #include <atomic>
 #include <bitset>
 
-#include <unistd.h>
-
 namespace glocal::dataplane {
-
-/// The owner of a file descriptor.
-class descriptor {
-public:
-  explicit descriptor(int number) : number_{number} {}
-  descriptor(const descriptor&) = delete;
-  descriptor& operator=(const descriptor&) = delete;
-  ~descriptor() {
-    if (number_ >= 0)
-      close(number_);
-  }
-  [[nodiscard]] int get() const noexcept { return number_; }
-
-private:
-  int number_;
-};
 
 /// Tells an lcore to use a port or to let go of it, and then the agent's side that it did.
 struct port_change {
   static constexpr std::uint16_t no_queue = 0xffff;
 
   port_id id = no_port;
-  /// no_ethdev: let go.
-  std::uint16_t ethdev = no_ethdev;
   /// The one it receives from; `no_queue`: others do.
   std::uint16_t rx_queue = no_queue;
   tx_way out{};
   /// Of rx_queue, see port.hpp.
   int wake_descriptor = -1;
-  /// For who receives; it lasts until all have let go of all its ports.
+  /// It lasts until all have let go of all its ports. Null: let go.
   port* device = nullptr;
   /// Of the device.
   rx_ledger::account account{};
@@ -86,6 +67,7 @@ private:
     std::uint16_t ethdev, queue;
     int wake_descriptor;
     port* device;
+    packet_socket* socket;
     counter* dealt_with;
     /// In a row.
     std::uint64_t full_bursts = 0;
@@ -97,6 +79,9 @@ private:
   [[nodiscard]] bool watch(int number) const noexcept;
   [[nodiscard]] bool do_round() noexcept;
   [[nodiscard]] bool receive(rx_queue& from) noexcept;
+  /// Both return how many frames came.
+  [[nodiscard]] std::size_t read_ethdev(const rx_queue& from, received_packets<rx_burst_packets>& into) noexcept;
+  [[nodiscard]] std::size_t read_socket(const rx_queue& from, received_packets<rx_burst_packets>& into) noexcept;
   void announce(rx_queue& on) noexcept;
   void note_burst(rx_queue& from, std::size_t frames) noexcept;
   void count_drops(drop_reason reason, std::uint64_t frames) noexcept;

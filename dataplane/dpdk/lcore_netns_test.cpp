@@ -1,6 +1,7 @@
 // The lcore on real kernel interfaces, in namespaces of its own: needs no root where user namespaces are allowed.
 
 #include "dataplane/dpdk/lcores.hpp"
+#include "dataplane/dpdk/packet_socket.hpp"
 #include "dataplane/wire/testing/packet_builder.hpp"
 #include "dataplane/wire/vlan_tag.hpp"
 
@@ -18,6 +19,7 @@
 #include <linux/if_packet.h>
 #include <net/ethernet.h>
 #include <net/if.h>
+#include <netinet/udp.h>
 #include <poll.h>
 #include <sched.h>
 #include <sys/mount.h>
@@ -213,7 +215,75 @@ std::unique_ptr<lcores> start_lcore(std::size_t count_of = 1, const std::string&
   return std::move(*started);
 }
 
+/// One buffer, given out again and again.
+struct one_buffer final : tx_sink {
+  std::size_t transmit(port_id, std::span<const packet>) noexcept override { return 0; }
+  void release(const packet&) noexcept override {}
+  bool allocate(packet& out) noexcept override {
+    out = room.view;
+    return true;
+  }
+  packet_buffer room{{}, 128, 2048};
+};
+
+std::uint64_t dropped(const counters& all, drop_reason reason) {
+  return all.drops[static_cast<std::size_t>(reason)].value();
+}
+
 } // namespace
+
+TEST_CASE("a frame that an interface refuses is counted, and those behind it are sent") {
+  make_veth("edge10", "host10");
+  const auto reason = GENERATE(drop_reason::mtu_exceeded, drop_reason::tx_full);
+  shell(reason == drop_reason::mtu_exceeded ? "ip link set edge10 mtu 600" : "ip link set host10 mtu 600");
+  const auto edge = packet_socket::open("edge10", 64).value();
+  wire_end host{"host10"};
+  const packet_buffer first{packet_builder{}.udp(1, 1).build()}, last{packet_builder{}.udp(3, 3).build()},
+      too_long{packet_builder{}.udp(2, 2).payload(bytes(1000)).build()};
+  const auto drops = std::make_unique<counters>();
+  CHECK(edge->send(std::array{first.view, too_long.view, last.view}, 0, *drops) == 3);
+  CHECK(dropped(*drops, reason) == 1);
+  for (const auto* sent : {&first, &last})
+    CHECK(host.receive([](const parsed_packet& parsed) { return parsed.is_ip(); }) == sent->frame());
+  shell("ip link del edge10");
+}
+
+TEST_CASE("long frames are cut in their turn, count as one, and are counted when there is no room for them") {
+  make_veth("edge11", "host11");
+  const auto edge = packet_socket::open("edge11", 64).value();
+  shell("ip link set edge11 down && ip link set edge11 up"); // leaves an error on the socket
+  shell("ip neigh add 10.1.0.1 dev host11 lladdr 02:00:00:00:00:02");
+  const descriptor host{socket(AF_INET, SOCK_DGRAM, 0)};
+  const int segment_bytes = 1000;
+  REQUIRE(setsockopt(host.get(), SOL_UDP, UDP_SEGMENT, &segment_bytes, sizeof segment_bytes) == 0);
+  const auto send = [&](std::size_t size) {
+    const sockaddr_in to{AF_INET, htons(9), {inet_addr("10.1.0.1")}, {}};
+    REQUIRE(sendto(host.get(), bytes(size).data(), size, 0, reinterpret_cast<const sockaddr*>(&to), sizeof to) > 0);
+  };
+  one_buffer buffers;
+  const auto drops = std::make_unique<counters>();
+  const auto payloads_of = [&](std::uint64_t frames) {
+    std::vector<int> out;
+    for (std::uint64_t finished = 0; finished < frames; finished += edge->take_finished()) {
+      pollfd waiting{edge->number(), POLLIN, 0};
+      REQUIRE(::poll(&waiting, 1, 5000) == 1);
+      if (packet frame; edge->receive(frame, buffers, *drops))
+        out.push_back(parsed(frame.view()).payload_length);
+    }
+    return out;
+  };
+  for (const std::size_t size : {1, 2500, 2, 3000})
+    send(size);
+  CHECK(payloads_of(4) == std::vector{1, 1000, 1000, 500, 2, 1000, 1000, 1000});
+
+  for (int i = 0; i < 20; ++i)
+    send(50'000);
+  const auto arrived = payloads_of(20).size();
+  CHECK(arrived > 0);
+  CHECK(dropped(*drops, drop_reason::rx_ring_full) > 0);
+  CHECK(arrived + 50 * dropped(*drops, drop_reason::rx_ring_full) == 1000);
+  shell("ip link del edge11");
+}
 
 TEST_CASE("an af_packet port answers ARP and ping, again after it was unplugged, and its interface stays") {
   make_veth("edge0", "host0");

@@ -103,17 +103,17 @@ public:
 
   void put(port_id id, std::uint16_t vlan, const std::shared_ptr<device>& on) {
     auto& opened = *on->opened;
-    if (const auto& count = opened.count_at_start(); count && !on->account) // of one queue
+    if (const auto count = opened.socket() != nullptr ? opened.socket()->count_at_start() : std::nullopt;
+        count && !on->account)
       on->account = ledger_.open(opened.id(), count->interface, count->received);
     if (on->account && on->account->lost > 0)
       spdlog::warn("{} packets came by {} while the edge was down", on->account->lost, on->words);
     for (std::size_t i = 0; i < loops_.size(); ++i) {
-      port_change change{.id = id, .ethdev = opened.ethdev(), .out = opened.way_out(i)};
+      port_change change{.id = id, .out = opened.way_out(i), .device = &opened};
       change.out.vlan = vlan;
       if (opened.queues() > 1 || i == opened.id() % loops_.size()) {
         change.rx_queue = static_cast<std::uint16_t>(opened.queues() > 1 ? i : 0);
         change.wake_descriptor = opened.wake_descriptor();
-        change.device = &opened;
         change.account = on->account.value_or(rx_ledger::account{});
       }
       (void)loops_[i]->changes.push(port_change{change});

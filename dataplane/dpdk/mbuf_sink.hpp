@@ -73,15 +73,16 @@ inline void offload_checksum(rte_mbuf& buffer, std::size_t l2_bytes) noexcept {
 
 class mbuf_sink final : public tx_sink {
 public:
-  explicit mbuf_sink(rte_mempool& buffers) : buffers_{buffers} {}
+  /// @param drops counts what packet sockets refuse; REQUIRED where one is attached.
+  explicit mbuf_sink(rte_mempool& buffers, counters* drops = nullptr) : buffers_{buffers}, drops_{drops} {}
 
-  /// Where frames for `port` go from now on; `no_ethdev`: nowhere.
+  /// Where frames for `port` go from now on; `{}`: nowhere.
   void attach(port_id port, const tx_way& out) noexcept { ways_[port] = out; }
 
   [[nodiscard]] std::size_t transmit(port_id port, std::span<const packet> burst) noexcept override {
     const auto& way = ways_[port];
     if (way.ethdev == no_ethdev)
-      return 0;
+      return way.socket == nullptr ? 0 : send_copies(way, burst);
     const lock turn{way.shared};
     const memif_guard guard{way.ethdev, memif_guard::way::tx};
     std::array<rte_mbuf*, 64> out;
@@ -111,6 +112,13 @@ public:
   }
 
 private:
+  [[gnu::noinline]] std::size_t send_copies(const tx_way& way, std::span<const packet> burst) noexcept {
+    const lock turn{way.shared};
+    const auto done = way.socket->send(burst, way.vlan, *drops_);
+    for (const auto& each : burst.first(done))
+      release(each);
+    return done;
+  }
   static std::size_t to_mbufs(std::span<const packet> frames, rte_mbuf** out) noexcept {
     _Pragma("GCC unroll 2") for (std::size_t i = 0; i < frames.size(); ++i) out[i] = to_mbuf(frames[i]);
     return frames.size();
@@ -145,6 +153,7 @@ private:
   };
 
   rte_mempool& buffers_;
+  counters* drops_;
   std::array<tx_way, max_ports> ways_;
 };
 

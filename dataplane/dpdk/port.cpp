@@ -1,9 +1,6 @@
 #include "dataplane/dpdk/port.hpp"
 
-#include "base/hash.hpp"
-#include "base/log.hpp"
 #include "dataplane/dpdk/memif_guard.hpp"
-#include "dataplane/dpdk/without_fanout.hpp"
 #include "dataplane/switch/port_config.hpp"
 
 #include <rte_dev.h>
@@ -12,17 +9,7 @@
 
 #include <algorithm>
 #include <array>
-#include <filesystem>
-#include <fstream>
-#include <sstream>
 #include <utility>
-
-#include <linux/ethtool.h>
-#include <linux/if_packet.h>
-#include <linux/sockios.h>
-#include <net/if.h>
-#include <sys/ioctl.h>
-#include <sys/socket.h>
 
 namespace glocal::dataplane {
 
@@ -42,58 +29,6 @@ constexpr auto symmetric_rss_key = [] {
   return out;
 }();
 
-/// The AF_PACKET socket of this process bound to `interface`; -1 if there is none.
-int packet_socket_of(unsigned interface) {
-  std::error_code error;
-  for (const auto& each : std::filesystem::directory_iterator{"/proc/self/fd", error}) {
-    const auto descriptor = std::stoi(each.path().filename());
-    int domain = 0;
-    socklen_t length = sizeof domain;
-    if (getsockopt(descriptor, SOL_SOCKET, SO_DOMAIN, &domain, &length) != 0 || domain != AF_PACKET)
-      continue;
-    sockaddr_ll bound{};
-    length = sizeof bound;
-    if (getsockname(descriptor, reinterpret_cast<sockaddr*>(&bound), &length) == 0 &&
-        bound.sll_ifindex == static_cast<int>(interface))
-      return descriptor;
-  }
-  return -1;
-}
-
-/// A card's driver joins the segments of a connection unless told not to (GRO, LRO), into frames that fit no ring.
-void stop_joining(int socket, const std::string& interface) {
-  const auto ask = [&](ethtool_value& about) {
-    ifreq request{};
-    interface.copy(request.ifr_name, IFNAMSIZ - 1);
-    request.ifr_data = reinterpret_cast<char*>(&about);
-    return ioctl(socket, SIOCETHTOOL, &request) == 0;
-  };
-  const auto clear = [&](std::uint32_t get, std::uint32_t set, std::uint32_t bit) {
-    ethtool_value about{get, 0};
-    if (!ask(about) || (about.data & bit) == 0)
-      return;
-    about = {set, about.data & ~bit};
-    if (!ask(about))
-      spdlog::warn("{0} joins the frames it receives, and those are lost; try: ethtool -K {0} gro off lro off",
-                   interface);
-  };
-  clear(ETHTOOL_GGRO, ETHTOOL_SGRO, 1);
-  clear(ETHTOOL_GFLAGS, ETHTOOL_SFLAGS, ETH_FLAG_LRO);
-}
-
-/// Not from /sys, which may be that of another network namespace.
-std::optional<std::uint64_t> frames_received_by(const std::string& interface) {
-  std::ifstream table{"/proc/thread-self/net/dev"};
-  for (std::string line; std::getline(table, line);) {
-    std::istringstream row{line};
-    std::string name;
-    std::uint64_t octets = 0, frames = 0;
-    if (std::getline(row >> std::ws, name, ':') && name == interface && row >> octets >> frames)
-      return frames;
-  }
-  return {};
-}
-
 unexpected<port_open_error> failure(port_open_error::code what, std::string message) {
   return unexpected{port_open_error{what, std::move(message)}};
 }
@@ -105,17 +40,11 @@ expected<std::unique_ptr<port>, port_open_error> port::open(port_id id, const st
   const auto colon = device.find(':');
   const auto driver = device.substr(0, colon);
   const auto rest = colon == std::string::npos ? std::string{} : device.substr(colon + 1);
-  const auto number = std::to_string(id);
+  if (driver == "af_packet")
+    return open_socket(id, rest, lcores);
   std::string name, arguments;
-  std::optional<without_fanout> one_socket;
-  if (driver == "af_packet") {
-    if (if_nametoindex(rest.c_str()) == 0)
-      return failure(port_open_error::code::no_such_interface, "there is no interface \"" + rest + "\" here");
-    one_socket.emplace();
-    name = "net_af_packet" + number;
-    arguments = "iface=" + rest + ",framecnt=" + std::to_string(ring_frames);
-  } else if (driver == "tap") {
-    name = "net_tap" + number;
+  if (driver == "tap") {
+    name = "net_tap" + std::to_string(id);
     arguments = "iface=" + rest;
   } else if (driver == "vdev" || driver == "pci") {
     const auto comma = rest.find(',');
@@ -131,7 +60,7 @@ expected<std::unique_ptr<port>, port_open_error> port::open(port_id id, const st
   if (!is_there && rte_eth_dev_count_total() >= max_devices)
     return failure(port_open_error::code::driver_refused, "device \"" + device + "\" is one more than the " +
                                                               std::to_string(max_devices) +
-                                                              " that DPDK has room for; a function takes two");
+                                                              " that DPDK has room for; a function on memif takes two");
   if (const int error =
           is_there ? 0 : rte_eal_hotplug_add(made->is_card_ ? "pci" : "vdev", name.c_str(), arguments.c_str());
       error != 0)
@@ -141,36 +70,29 @@ expected<std::unique_ptr<port>, port_open_error> port::open(port_id id, const st
   if (const int error = made->start(lcores, buffers, mtu); error != 0)
     return failure(port_open_error::code::driver_refused,
                    "device \"" + device + "\" can't be started: " + rte_strerror(-error));
-  if (driver == "af_packet")
-    made->take_over(rest);
-  else if (made->is_tap_)
+  if (made->is_tap_)
     made->wake_descriptor_ = rte_eth_dev_rx_intr_ctl_q_get_fd(made->ethdev_, 0);
   return made;
 }
 
-void port::take_over(const std::string& interface) {
-  const auto index = if_nametoindex(interface.c_str());
-  wake_descriptor_ = packet_socket_of(index);
-  is_af_packet_ = wake_descriptor_ >= 0;
-  // A real card passes on only the groups that somebody has joined, and the kernel has no address here.
-  const packet_mreq groups{static_cast<int>(index), PACKET_MR_ALLMULTI, 0, {}};
-  (void)setsockopt(wake_descriptor_, SOL_PACKET, PACKET_ADD_MEMBERSHIP, &groups, sizeof groups);
-  const int on = 1; // what the kernel sends there has not been received
-  (void)setsockopt(wake_descriptor_, SOL_PACKET, PACKET_IGNORE_OUTGOING, &on, sizeof on);
-  stop_joining(wake_descriptor_, interface);
-  discard_waiting();
-  (void)take_missed();
-  const auto address = mac().octets;
-  if (const auto received = frames_received_by(interface))
-    count_at_start_ = {hash_bytes(address.data(), address.size(), index) | 1, *received};
+expected<std::unique_ptr<port>, port_open_error> port::open_socket(port_id id, const std::string& interface,
+                                                                   std::size_t lcores) {
+  auto opened = packet_socket::open(interface, ring_frames);
+  if (!opened && opened.error() == std::errc::no_such_device)
+    return failure(port_open_error::code::no_such_interface, "there is no interface \"" + interface + "\" here");
+  if (!opened)
+    return failure(port_open_error::code::driver_refused,
+                   "interface \"" + interface + "\" can't be opened: " + opened.error().message());
+  std::unique_ptr<port> made{new port{id, interface, false, false}};
+  made->socket_ = std::move(*opened);
+  made->wake_descriptor_ = made->socket_->number();
+  made->lcores_ = lcores;
+  return made;
 }
 
 std::uint64_t port::take_missed() noexcept {
-  if (!is_tap_ && wake_descriptor_ >= 0) { // net_af_packet does not ask its socket
-    tpacket_stats since{};
-    socklen_t length = sizeof since;
-    return getsockopt(wake_descriptor_, SOL_PACKET, PACKET_STATISTICS, &since, &length) == 0 ? since.tp_drops : 0;
-  }
+  if (socket_ != nullptr)
+    return socket_->take_missed();
   if (counting_.test_and_set(std::memory_order_acquire))
     return 0;
   std::uint64_t news = 0;
@@ -238,18 +160,7 @@ bool port::has_link() const noexcept {
 tx_way port::way_out(std::size_t lcore) noexcept {
   if (queues_ > 1)
     return {ethdev_, static_cast<std::uint16_t>(lcore), nullptr, offloads_checksum_};
-  return {ethdev_, 0, lcores_ > 1 ? &sending_ : nullptr, offloads_checksum_};
-}
-
-void port::discard_waiting() {
-  std::array<rte_mbuf*, 32> stray;
-  for (std::size_t left = ring_frames; left > 0;) {
-    const auto count = rte_eth_rx_burst(ethdev_, 0, stray.data(), stray.size());
-    if (count == 0)
-      return;
-    rte_pktmbuf_free_bulk(stray.data(), count);
-    left -= std::min<std::size_t>(left, count);
-  }
+  return {ethdev_, 0, lcores_ > 1 ? &sending_ : nullptr, offloads_checksum_, 0, socket_.get()};
 }
 
 port::~port() {
@@ -261,6 +172,8 @@ port::~port() {
 }
 
 mac_address port::mac() const noexcept {
+  if (socket_ != nullptr)
+    return socket_->mac();
   rte_ether_addr address{};
   (void)rte_eth_macaddr_get(ethdev_, &address);
   mac_address out;
@@ -270,21 +183,13 @@ mac_address port::mac() const noexcept {
   return out;
 }
 
-int port::bound_interface() const noexcept {
-  sockaddr_ll bound{};
-  socklen_t length = sizeof bound;
-  return getsockname(wake_descriptor_, reinterpret_cast<sockaddr*>(&bound), &length) == 0 ? bound.sll_ifindex : -1;
-}
-
 void port::take_all_vlans() const noexcept {
-  if (!is_af_packet_) // DPDK's own devices filter only when asked to
-    return;
-  const packet_mreq all{bound_interface(), PACKET_MR_PROMISC, 0, {}}; // ends with the socket
-  (void)setsockopt(wake_descriptor_, SOL_PACKET, PACKET_ADD_MEMBERSHIP, &all, sizeof all);
+  if (socket_ != nullptr) // DPDK's own devices filter only when asked to
+    (void)socket_->enable_promiscuous();
 }
 
 bool port::enable_promiscuous() noexcept {
-  return rte_eth_promiscuous_enable(ethdev_) == 0;
+  return socket_ != nullptr ? socket_->enable_promiscuous() : rte_eth_promiscuous_enable(ethdev_) == 0;
 }
 
 } // namespace glocal::dataplane

@@ -1,24 +1,23 @@
 #pragma once
-// One DPDK ethdev, made at run time and gone with its object. It has a queue in and out for each lcore where the device
-// spreads by hash (RSS), else one, whose way out lcores share.
+// One device, opened at run time and gone with its object: a DPDK ethdev, or a packet socket. It has a queue in and out
+// for each lcore where the device spreads by hash (RSS), else one, whose way out lcores share.
 //
-// Device words: `af_packet:IFACE` takes frames from an existing interface, `tap:IFACE` makes a new one, `vdev:ARGS` is
-// any other virtual device in the words of DPDK's --vdev, as `vdev:net_null0` or `vdev:net_pcap0,rx_pcap=a.pcap`.
-// `pci:CARD` is one of eal_config::cards.
+// Device words: `af_packet:IFACE` takes frames from an existing interface (packet_socket.hpp), `tap:IFACE` makes a new
+// one, `vdev:ARGS` is any other virtual device in the words of DPDK's --vdev, as `vdev:net_null0` or
+// `vdev:net_pcap0,rx_pcap=a.pcap`. `pci:CARD` is one of eal_config::cards.
 //
-// Sleeping until a frame comes: net_tap gives its descriptor as the rx interrupt. net_af_packet has none, but its rx
-// ring belongs to an AF_PACKET socket of this process, which epoll can wait on: readable exactly while a frame is in
-// the ring. It is found as the process's packet socket that is bound to the interface. Other devices have to be polled.
+// Sleeping until a frame comes: a packet socket can be waited on, and net_tap gives its descriptor as the rx interrupt.
+// Other devices have to be polled.
 //
 // Threading: open and close on any one thread at a time (they take milliseconds); receive and send on the lcore only.
 
 #include "base/expected.hpp"
 #include "base/net.hpp"
+#include "dataplane/dpdk/packet_socket.hpp"
 #include "dataplane/wire/port_id.hpp"
 
 #include <atomic>
 #include <memory>
-#include <optional>
 #include <string>
 
 struct rte_mempool;
@@ -28,8 +27,7 @@ namespace glocal::dataplane {
 /// DPDK has no port of this number.
 inline constexpr std::uint16_t no_ethdev = 0xffff;
 
-/// Bytes of frame a packet buffer and a slot of net_af_packet's rings hold; longer ones arrive cut off and are dropped
-/// as truncated_ip.
+/// Bytes of IP packet that a packet buffer and a slot of a packet socket's ring hold.
 inline constexpr std::uint16_t max_port_mtu = 1900;
 
 /// How an lcore sends by a port.
@@ -40,6 +38,8 @@ struct tx_way {
   bool offloads_checksum = false;
   /// The tag that frames get; 0: none.
   std::uint16_t vlan = 0;
+  /// In place of an ethdev.
+  const packet_socket* socket = nullptr;
 };
 
 struct port_open_error {
@@ -63,8 +63,10 @@ public:
   ~port();
 
   [[nodiscard]] port_id id() const noexcept { return id_; }
-  /// DPDK's number for it.
+  /// DPDK's number for it; `no_ethdev` where it is a socket.
   [[nodiscard]] std::uint16_t ethdev() const noexcept { return ethdev_; }
+  /// Of `af_packet`, else null.
+  [[nodiscard]] packet_socket* socket() const noexcept { return socket_.get(); }
   /// In each direction: one, or as many as there are lcores.
   [[nodiscard]] std::size_t queues() const noexcept { return queues_; }
   /// For one of the lcores.
@@ -81,7 +83,7 @@ public:
   /// A card takes seconds for it after its start; others have it. Cost: a look at the device.
   [[nodiscard]] bool has_link() const noexcept;
   /// Of `af_packet`: its interface was deleted, and its socket hears nothing any more. Cost: a system call.
-  [[nodiscard]] bool is_lost() const noexcept { return is_af_packet_ && bound_interface() <= 0; }
+  [[nodiscard]] bool is_lost() const noexcept { return socket_ != nullptr && socket_->is_lost(); }
   /// Whether it fills in checksums of IPv4 headers that it sends.
   [[nodiscard]] bool offloads_checksum() const noexcept { return offloads_checksum_; }
 
@@ -89,39 +91,26 @@ public:
   /// Cost: a system call, or a look at the device.
   [[nodiscard]] std::uint64_t take_missed() noexcept;
 
-  struct kernel_count {
-    /// Of its index and MAC address.
-    std::uint64_t interface = 0;
-    /// Frames, since the interface was made.
-    std::uint64_t received = 0;
-  };
-  /// As it was when the port was opened; of `af_packet` only, whose interface outlives the process.
-  [[nodiscard]] const std::optional<kernel_count>& count_at_start() const noexcept { return count_at_start_; }
-
 private:
   port(port_id id, std::string name, bool is_tap, bool is_card)
       : id_{id}, name_{std::move(name)}, is_tap_{is_tap}, is_card_{is_card} {}
-  /// Of `af_packet`, once it is started.
-  void take_over(const std::string& interface);
-  /// Its index; -1 when it is gone.
-  [[nodiscard]] int bound_interface() const noexcept;
-  /// A packet socket hears every interface of its namespace until it is bound: what waits by now is not this port's.
-  void discard_waiting();
+  [[nodiscard]] static expected<std::unique_ptr<port>, port_open_error>
+  open_socket(port_id id, const std::string& interface, std::size_t lcores);
   /// 0, or a negative errno.
   [[nodiscard]] int start(std::size_t lcores, rte_mempool& buffers, std::uint16_t mtu);
 
   port_id id_;
   std::string name_;
   bool is_tap_, is_card_;
-  std::uint16_t ethdev_ = 0;
+  std::unique_ptr<packet_socket> socket_;
+  std::uint16_t ethdev_ = no_ethdev;
   std::size_t lcores_ = 1, queues_ = 1;
   /// Of the only way out, while several lcores use it.
   std::atomic_flag sending_{};
   /// Of `missed_`, which is what the device had counted when it was last asked.
   std::atomic_flag counting_{};
   std::uint64_t missed_ = 0;
-  std::optional<kernel_count> count_at_start_;
-  bool is_plugged_ = false, is_af_packet_ = false, offloads_checksum_ = false;
+  bool is_plugged_ = false, offloads_checksum_ = false;
   int wake_descriptor_ = -1;
 };
 

@@ -37,6 +37,15 @@ const node_config& edge_named(const cluster_config& config, const std::string& n
   return *node;
 }
 
+/// The ports that `instance` has there, or is about to have, are its own to take again.
+void require_ports(const node_config& edge, const std::string& instance, const model::vnf_class& of, catalogue now) {
+  std::erase_if(now.instances, [&](const auto& each) { return each.name == instance; });
+  if (!mano::has_ports_for(of, host_node_of(edge), now.instances, now.classes))
+    throw api_refusal{409, "edge '" + edge.name + "' is full: it has room for " +
+                               std::to_string(edge.most_instances()) + " instances, " +
+                               std::to_string(edge.most_memif_instances()) + " of them on memif; take another edge"};
+}
+
 void require_settled(const model::vnf_instance& row) {
   if (row.phase == instance_phase::starting || row.phase == instance_phase::ending)
     throw api_refusal{409, "'" + row.name + "' is " + std::string{to_string(row.phase)}};
@@ -115,6 +124,7 @@ public:
       throw api_refusal{400, "'" + name + "' is no name: lower-case letters, digits and '-', at most 31"};
     if (taken_names(config_).contains(name))
       throw api_refusal{409, "'" + name + "' is the name of a node, a router or a host"};
+    require_ports(edge, name, *of, now);
     model::vnf_instance row{name, vnf_class, edge.name, edge.underlay->rloc.address, of->capacity};
     row.phase = instance_phase::starting;
     const auto done =
@@ -124,7 +134,7 @@ public:
     return answer(row, now);
   }
 
-  /// Changes an instance's row if `edit(row, its class, wanted)` lets it be changed.
+  /// Changes an instance's row if `edit(row, its class, wanted, catalogue)` lets it be changed.
   template <class Edit>
   api_answer order(const std::string& body, Edit edit) const {
     const auto wanted = read_body(body);
@@ -135,7 +145,7 @@ public:
       if (!row)
         throw api_refusal{404, "there is no instance '" + key + "'"};
       const auto now = read();
-      edit(*row, class_of(*row, now), wanted);
+      edit(*row, class_of(*row, now), wanted, now);
       if (execute(store::compare_and_set_op{store::table::instances, key, model::encode(*row), found->version, 0}).ok())
         return answer(*row, now);
     }
@@ -181,16 +191,21 @@ void add_instance_api(api_handlers& to, caf::actor_system& system, runtime::tran
   to.get_call["links"] = [editor](const api_call&) { return editor->links(); };
   to.post_call["vnf/start"] = [editor](const api_call& call) { return editor->start(call.body); };
   to.post_call["vnf/drain"] = [editor](const api_call& call) {
-    return editor->order(
-        call.body, [](auto& row, const auto* of, const json& wanted) { drain(row, of, flag_in(wanted, "undo")); });
+    return editor->order(call.body, [](auto& row, const auto* of, const json& wanted, const auto&) {
+      drain(row, of, flag_in(wanted, "undo"));
+    });
   };
   to.post_call["vnf/move"] = [editor](const api_call& call) {
-    return editor->order(call.body, [&editor](auto& row, const auto* of, const json& wanted) {
-      move(row, of, edge_named(editor->config(), text_in(wanted, "to")).name);
+    return editor->order(call.body, [&editor](auto& row, const auto* of, const json& wanted, const auto& now) {
+      const auto& edge = edge_named(editor->config(), text_in(wanted, "to"));
+      move(row, of, edge.name);
+      if (of != nullptr)
+        require_ports(edge, row.name, *of, now);
     });
   };
   to.post_call["vnf/end"] = [editor](const api_call& call) {
-    return editor->order(call.body, [](auto& row, const auto*, const json&) { row.phase = instance_phase::ending; });
+    return editor->order(call.body,
+                         [](auto& row, const auto*, const json&, const auto&) { row.phase = instance_phase::ending; });
   };
 }
 

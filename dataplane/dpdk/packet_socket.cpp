@@ -1,0 +1,226 @@
+#include "dataplane/dpdk/packet_socket.hpp"
+
+#include "base/hash.hpp"
+#include "base/log.hpp"
+#include "dataplane/wire/vlan_tag.hpp"
+
+#include <algorithm>
+#include <array>
+#include <atomic>
+#include <fstream>
+#include <sstream>
+
+#include <arpa/inet.h>
+#include <linux/ethtool.h>
+#include <linux/if_packet.h>
+#include <linux/sockios.h>
+#include <net/if.h>
+#include <sys/ioctl.h>
+#include <sys/mman.h>
+#include <sys/socket.h>
+
+namespace glocal::dataplane {
+namespace {
+
+/// The kernel's 76 bytes, and a tagged frame of max_port_mtu.
+constexpr std::size_t slot_bytes = 2048;
+constexpr std::size_t long_frame_bytes =
+    sizeof(offload_request) + ethernet_header_bytes + vlan_tag_bytes + ipv6_header_bytes + 0xffff;
+
+template <class Value>
+bool set_option(int socket, int level, int option, const Value& value) noexcept {
+  return setsockopt(socket, level, option, &value, sizeof value) == 0;
+}
+
+ifreq request_about(const std::string& interface) {
+  ifreq out{};
+  interface.copy(out.ifr_name, IFNAMSIZ - 1);
+  return out;
+}
+
+/// A card's driver joins the segments of a connection unless told not to, and not all of them can be had back.
+void stop_joining(int socket, const std::string& interface) {
+  const auto ask = [&](ethtool_value& about) {
+    auto request = request_about(interface);
+    request.ifr_data = reinterpret_cast<char*>(&about);
+    return ioctl(socket, SIOCETHTOOL, &request) == 0;
+  };
+  const auto clear = [&](std::uint32_t get, std::uint32_t set, std::uint32_t bit) {
+    ethtool_value about{get, 0};
+    if (!ask(about) || (about.data & bit) == 0)
+      return;
+    about = {set, about.data & ~bit};
+    if (!ask(about))
+      spdlog::warn("{0} joins the frames it receives, and some may be lost; try: ethtool -K {0} gro off lro off",
+                   interface);
+  };
+  clear(ETHTOOL_GGRO, ETHTOOL_SGRO, 1);
+  clear(ETHTOOL_GFLAGS, ETHTOOL_SFLAGS, ETH_FLAG_LRO);
+}
+
+/// Not from /sys, which may be that of another network namespace.
+std::optional<std::uint64_t> frames_received_by(const std::string& interface) {
+  std::ifstream table{"/proc/thread-self/net/dev"};
+  for (std::string line; std::getline(table, line);) {
+    std::istringstream row{line};
+    std::string name;
+    std::uint64_t octets = 0, frames = 0;
+    if (std::getline(row >> std::ws, name, ':') && name == interface && row >> octets >> frames)
+      return frames;
+  }
+  return {};
+}
+
+/// The kernel has taken it off. REQUIRES: headroom.
+void restore_tag(packet& frame, const tpacket2_hdr& slot) noexcept {
+  if ((slot.tp_status & TP_STATUS_VLAN_VALID) != 0 && frame.length >= ethernet_header_bytes &&
+      push_vlan(frame, slot.tp_vlan_tci) && (slot.tp_status & TP_STATUS_VLAN_TPID_VALID) != 0)
+    store_be16(frame.data + vlan_tag_offset, slot.tp_vlan_tpid);
+}
+
+void count(counters& drops, drop_reason reason) noexcept {
+  drops.drops[static_cast<std::size_t>(reason)].add();
+}
+
+} // namespace
+
+// Of protocol 0, so that it hears nothing until it is bound.
+packet_socket::packet_socket(std::size_t frames)
+    : socket_{socket(AF_PACKET, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)}, frames_{frames},
+      long_frame_{std::make_unique_for_overwrite<std::byte[]>(long_frame_bytes)} {}
+
+packet_socket::~packet_socket() {
+  if (ring_ != nullptr)
+    munmap(ring_, frames_ * slot_bytes);
+}
+
+expected<std::unique_ptr<packet_socket>, std::error_code> packet_socket::open(const std::string& interface,
+                                                                              std::size_t frames) {
+  std::unique_ptr<packet_socket> made{new packet_socket{frames}};
+  if (made->number() < 0 || !made->attach(interface))
+    return unexpected{std::error_code{errno, std::generic_category()}};
+  return made;
+}
+
+bool packet_socket::attach(const std::string& interface) {
+  index_ = static_cast<int>(if_nametoindex(interface.c_str()));
+  auto address = request_about(interface);
+  if (index_ == 0 || ioctl(number(), SIOCGIFHWADDR, &address) != 0)
+    return false;
+  std::memcpy(mac_.octets.data(), address.ifr_hwaddr.sa_data, mac_.octets.size());
+
+  const auto set = [&](int option, const auto& value) { return set_option(number(), SOL_PACKET, option, value); };
+  const auto page = static_cast<unsigned>(getpagesize()), bytes = static_cast<unsigned>(frames_ * slot_bytes);
+  if (!set(PACKET_VERSION, int{TPACKET_V2}) || !set(PACKET_VNET_HDR, 1) || !set(PACKET_COPY_THRESH, 1) ||
+      !set(PACKET_QDISC_BYPASS, 1) || !set(PACKET_IGNORE_OUTGOING, 1) ||
+      !set(PACKET_RX_RING, tpacket_req{page, bytes / page, slot_bytes, static_cast<unsigned>(frames_)}))
+    return false;
+  // Long frames wait beside the ring, and those that are sent count until a card is through with them. Without
+  // privileges net.core.rmem_max and wmem_max are the bounds.
+  for (const auto& [forced, modest] : {std::pair{SO_RCVBUFFORCE, SO_RCVBUF}, {SO_SNDBUFFORCE, SO_SNDBUF}})
+    if (!set_option(number(), SOL_SOCKET, forced, bytes))
+      (void)set_option(number(), SOL_SOCKET, modest, bytes);
+  auto* mapped = mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, number(), 0);
+  if (mapped == MAP_FAILED)
+    return false;
+  ring_ = static_cast<std::byte*>(mapped);
+
+  // A real card passes on only the groups that somebody has joined, and the kernel has no address here.
+  (void)set(PACKET_ADD_MEMBERSHIP, packet_mreq{index_, PACKET_MR_ALLMULTI, 0, {}});
+  stop_joining(number(), interface);
+  if (const auto received = frames_received_by(interface))
+    count_at_start_ = {hash_bytes(mac_.octets.data(), mac_.octets.size(), static_cast<unsigned>(index_)) | 1,
+                       *received};
+  constexpr std::uint16_t all_protocols = 3; // ETH_P_ALL
+  const sockaddr_ll here{AF_PACKET, htons(all_protocols), index_, 0, 0, 0, {}};
+  return bind(number(), reinterpret_cast<const sockaddr*>(&here), sizeof here) == 0;
+}
+
+bool packet_socket::is_lost() const noexcept {
+  sockaddr_ll bound{};
+  socklen_t length = sizeof bound;
+  return getsockname(number(), reinterpret_cast<sockaddr*>(&bound), &length) != 0 || bound.sll_ifindex <= 0;
+}
+
+bool packet_socket::enable_promiscuous() const noexcept {
+  return set_option(number(), SOL_PACKET, PACKET_ADD_MEMBERSHIP, packet_mreq{index_, PACKET_MR_PROMISC, 0, {}});
+}
+
+std::uint64_t packet_socket::take_missed() const noexcept {
+  tpacket_stats since{};
+  socklen_t length = sizeof since;
+  return getsockopt(number(), SOL_PACKET, PACKET_STATISTICS, &since, &length) == 0 ? since.tp_drops : 0;
+}
+
+bool packet_socket::receive(packet& out, tx_sink& buffers, counters& drops) noexcept {
+  // A flood of frames that are all dropped does not keep the lcore here.
+  for (int dropped = 0; dropped < 64; ++dropped) {
+    auto& slot = *reinterpret_cast<tpacket2_hdr*>(ring_ + head_ * slot_bytes);
+    if ((std::atomic_ref{slot.tp_status}.load(std::memory_order_acquire) & TP_STATUS_USER) == 0 ||
+        !buffers.allocate(out))
+      return false;
+    if (!current_)
+      current_ = read(slot);
+    const auto bad = current_ ? current_->next(out) : drop_reason::rx_ring_full;
+    restore_tag(out, slot);
+    if (!current_ || current_->is_done())
+      give_back(slot);
+    if (!bad)
+      return true;
+    count(drops, *bad);
+    buffers.release(out);
+  }
+  return false;
+}
+
+/// Nothing when it is long, and there was no room for it beside the ring.
+std::optional<offloaded_frame> packet_socket::read(const tpacket2_hdr& slot) noexcept {
+  constexpr auto request_bytes = sizeof(offload_request);
+  const auto* frame = reinterpret_cast<const std::byte*>(&slot) + slot.tp_mac;
+  const auto request = load_native<offload_request>(frame - request_bytes);
+  if ((slot.tp_status & TP_STATUS_COPY) == 0)
+    return slot.tp_snaplen < slot.tp_len ? std::nullopt : std::optional{offloaded_frame{{frame, slot.tp_len}, request}};
+  auto bytes = recv(number(), long_frame_.get(), long_frame_bytes, 0);
+  if (bytes < 0) // told once that the interface went down
+    bytes = recv(number(), long_frame_.get(), long_frame_bytes, 0);
+  if (bytes < static_cast<ssize_t>(request_bytes))
+    return std::nullopt;
+  return offloaded_frame{{long_frame_.get() + request_bytes, static_cast<std::size_t>(bytes) - request_bytes}, request};
+}
+
+void packet_socket::give_back(tpacket2_hdr& slot) noexcept {
+  current_.reset();
+  std::atomic_ref{slot.tp_status}.store(TP_STATUS_KERNEL, std::memory_order_release);
+  head_ = (head_ + 1) & (frames_ - 1);
+  ++finished_;
+}
+
+std::size_t packet_socket::send(std::span<const packet> burst, std::uint16_t vlan, counters& drops) const noexcept {
+  offload_request nothing;
+  std::array<std::byte, vlan_tag_bytes> tag;
+  store_be32(tag.data(), std::uint32_t{ethertype::vlan} << 16 | vlan);
+  std::array<std::array<iovec, 4>, 64> parts;
+  std::array<mmsghdr, parts.size()> messages;
+  std::size_t done = 0;
+  while (done < burst.size()) {
+    const auto wanted = std::min(burst.size() - done, messages.size());
+    for (std::size_t i = 0; i < wanted; ++i) {
+      const auto& frame = burst[done + i];
+      parts[i] = {{{&nothing, sizeof nothing},
+                   {frame.data, vlan == 0 ? frame.length : vlan_tag_offset},
+                   {tag.data(), tag.size()},
+                   {frame.data + vlan_tag_offset, frame.length - vlan_tag_offset}}};
+      messages[i] = {{nullptr, 0, parts[i].data(), vlan == 0 ? 2u : 4u, nullptr, 0, 0}, 0};
+    }
+    if (const auto sent = sendmmsg(number(), messages.data(), static_cast<unsigned>(wanted), 0); sent > 0)
+      done += static_cast<std::size_t>(sent);
+    else if (errno == EMSGSIZE || errno == ENOBUFS) { // about this frame; the next may pass
+      count(drops, errno == EMSGSIZE ? drop_reason::mtu_exceeded : drop_reason::tx_full);
+      ++done;
+    } else
+      break;
+  }
+  return done;
+}
+
+} // namespace glocal::dataplane

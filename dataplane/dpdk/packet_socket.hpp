@@ -1,0 +1,83 @@
+#pragma once
+// Frames from and to an interface of the kernel, by a packet socket with a ring (packet(7)).
+//
+// Not DPDK's net_af_packet: each of those is one of 32 ethdevs, which leaves an edge room for 15 functions; it has the
+// kernel put IPv4 fragments together, passes on unfinished checksums and cuts long frames off (offloaded_frame.hpp).
+//
+// Threading: receive on one thread, send on one at a time; the rest on any.
+
+#include "base/expected.hpp"
+#include "base/net.hpp"
+#include "dataplane/dpdk/descriptor.hpp"
+#include "dataplane/switch/counters.hpp"
+#include "dataplane/switch/tx_sink.hpp"
+#include "dataplane/wire/offloaded_frame.hpp"
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <system_error>
+#include <utility>
+
+struct tpacket2_hdr;
+
+namespace glocal::dataplane {
+
+class packet_socket {
+public:
+  /// Turns the interface's GRO and LRO off. @param frames that may wait, 2 KiB of kernel memory each; a power of two.
+  /// Cost: milliseconds, as has closing.
+  [[nodiscard]] static expected<std::unique_ptr<packet_socket>, std::error_code> open(const std::string& interface,
+                                                                                      std::size_t frames);
+  packet_socket(const packet_socket&) = delete;
+  packet_socket& operator=(const packet_socket&) = delete;
+  ~packet_socket();
+
+  /// Readable while frames wait.
+  [[nodiscard]] int number() const noexcept { return socket_.get(); }
+  [[nodiscard]] const mac_address& mac() const noexcept { return mac_; }
+  /// Its interface was deleted, and it hears nothing any more. Cost: a system call.
+  [[nodiscard]] bool is_lost() const noexcept;
+  /// Frames to all addresses and of all VLANs, until it is closed.
+  [[nodiscard]] bool enable_promiscuous() const noexcept;
+
+  struct kernel_count {
+    /// Of its index and MAC address.
+    std::uint64_t interface = 0;
+    /// Frames, since the interface was made.
+    std::uint64_t received = 0;
+  };
+  [[nodiscard]] const std::optional<kernel_count>& count_at_start() const noexcept { return count_at_start_; }
+  /// Frames that the ring had no room for since the last call. Cost: a system call.
+  [[nodiscard]] std::uint64_t take_missed() const noexcept;
+  /// Frames that have left the ring since the last call, as the kernel counts them: one that was cut is one.
+  [[nodiscard]] std::uint64_t take_finished() noexcept { return std::exchange(finished_, 0); }
+
+  /// The next frame as it would have been on a wire, in a buffer of `buffers`. False: none waits, or no buffer is free.
+  [[nodiscard]] bool receive(packet& out, tx_sink& buffers, counters& drops) noexcept;
+  /// Copies. @return how many from the front are done with: sent, or refused by the interface and counted.
+  /// Cost: a system call for 64.
+  [[nodiscard]] std::size_t send(std::span<const packet> burst, std::uint16_t vlan, counters& drops) const noexcept;
+
+private:
+  explicit packet_socket(std::size_t frames);
+  /// False with errno.
+  [[nodiscard]] bool attach(const std::string& interface);
+  [[nodiscard]] std::optional<offloaded_frame> read(const tpacket2_hdr& slot) noexcept;
+  void give_back(tpacket2_hdr& slot) noexcept;
+
+  const descriptor socket_;
+  const std::size_t frames_;
+  std::byte* ring_ = nullptr;
+  std::size_t head_ = 0;
+  std::uint64_t finished_ = 0;
+  /// Of the slot at the head.
+  std::optional<offloaded_frame> current_;
+  /// For a frame that fits no slot.
+  const std::unique_ptr<std::byte[]> long_frame_;
+  int index_ = 0;
+  mac_address mac_;
+  std::optional<kernel_count> count_at_start_;
+};
+
+} // namespace glocal::dataplane
