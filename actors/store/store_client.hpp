@@ -172,9 +172,9 @@ private:
   void scan_node(const std::shared_ptr<running_scan>& scan);
 
   caf::response_promise lease(const store_messages::lease& request);
-  void lease_round(const std::shared_ptr<lease_call>& lease);
-  void land(const std::shared_ptr<lease_call>& lease, const runtime::wire_message& reply);
-  void end_round(const std::shared_ptr<lease_call>& lease);
+  void ask_lease(const std::shared_ptr<lease_call>& lease, std::size_t node);
+  static void land(lease_call& lease, const runtime::wire_message& reply);
+  void go_on(const std::shared_ptr<lease_call>& lease, std::size_t node);
   void settle(lease_call& lease);
   void regrant(item&& one, std::size_t node);
 

@@ -11,15 +11,17 @@ namespace messages = store_messages;
 using store::frame_kind;
 using store::store_error;
 
-/// A lease request at all nodes, in rounds, until each slot's primary has answered.
+/// A lease request at all nodes, again and again, until each slot's primary has answered. Nobody waits for a node that
+/// is silent: its slots go to others meanwhile, and the lease's time runs.
 struct store_client::lease_call {
   caf::response_promise promise;
   messages::lease asked;
   store::lease_action action{};
   std::chrono::milliseconds ttl{};
   std::set<store::slot_id> missing;
+  /// Nodes whose answer is out, or that are about to be asked again.
   std::size_t open = 0;
-  bool ended = false;
+  bool ended = false, is_settled = false;
   std::optional<store_error> fault;
   store::timestamp sent, deadline;
 };
@@ -54,7 +56,9 @@ caf::response_promise store_client::lease(const messages::lease& request) {
   }
   for (store::slot_id slot = 0; slot < settings_.ring->slot_count(); ++slot)
     running->missing.insert(slot);
-  lease_round(running);
+  running->open = lanes_.size();
+  for (std::size_t node = 0; node < lanes_.size(); ++node)
+    ask_lease(running, node);
   return promise;
 }
 
@@ -63,44 +67,52 @@ bool store_client::fresh(store::lease_id lease) const {
   return known != leases_.end() && known->second.renewed && now() - *known->second.renewed < known->second.ttl;
 }
 
-void store_client::lease_round(const std::shared_ptr<lease_call>& lease) {
-  lease->open = lanes_.size();
-  for (std::size_t node = 0; node < lanes_.size(); ++node)
-    ask(
-        node, frame_kind::lease_request,
-        store::encode(store::lease_request{lease->asked.id, lease->ttl, lease->action}), lease->deadline,
-        [this, lease](const runtime::wire_message& reply) { land(lease, reply); },
-        [this, lease](store_error why, bool) {
-          lease->fault = why;
-          end_round(lease);
-        });
+void store_client::ask_lease(const std::shared_ptr<lease_call>& lease, std::size_t node) {
+  if (lease->is_settled)
+    return;
+  ask(
+      node, frame_kind::lease_request, store::encode(store::lease_request{lease->asked.id, lease->ttl, lease->action}),
+      lease->deadline,
+      [this, lease, node](const runtime::wire_message& reply) {
+        land(*lease, reply);
+        go_on(lease, node);
+      },
+      [this, lease, node](store_error why, bool) {
+        lease->fault = why;
+        go_on(lease, node);
+      });
 }
 
-void store_client::land(const std::shared_ptr<lease_call>& lease, const runtime::wire_message& reply) {
+void store_client::land(lease_call& lease, const runtime::wire_message& reply) {
   const auto answered = store::decode_lease_reply(reply.view());
   if (!answered) {
-    lease->fault = store_error::invalid;
-  } else {
-    if (!answered->reply && answered->reply.error() == store_error::no_such_lease)
-      lease->ended = true;
-    else if (!answered->reply)
-      lease->fault = answered->reply.error();
-    for (const auto slot : answered->slots)
-      lease->missing.erase(slot);
+    lease.fault = store_error::invalid;
+    return;
   }
-  end_round(lease);
+  if (!answered->reply && answered->reply.error() == store_error::no_such_lease)
+    lease.ended = true;
+  else if (!answered->reply)
+    lease.fault = answered->reply.error();
+  for (const auto slot : answered->slots)
+    lease.missing.erase(slot);
 }
 
-void store_client::end_round(const std::shared_ptr<lease_call>& lease) {
-  if (--lease->open > 0)
+void store_client::go_on(const std::shared_ptr<lease_call>& lease, std::size_t node) {
+  if (lease->is_settled)
     return;
-  if (lease->missing.empty() || lease->ended || now() + settings_.retry_pause >= lease->deadline)
+  if (lease->missing.empty() || lease->ended)
     return settle(*lease);
-  ++retries_;
-  later([this, lease] { lease_round(lease); });
+  if (now() + settings_.retry_pause < lease->deadline)
+    later([this, lease, node] {
+      retries_ += lease->is_settled ? 0 : 1;
+      ask_lease(lease, node);
+    });
+  else if (--lease->open == 0)
+    settle(*lease);
 }
 
 void store_client::settle(lease_call& lease) {
+  lease.is_settled = true;
   const auto id = lease.asked.id;
   // Answered too late: it may have ended on the way, and nodes would then have granted it anew, without its rows.
   lease.ended |=

@@ -398,6 +398,23 @@ TEST_CASE_METHOD(fixture, "a lease survives the restart and the loss of a node, 
   CHECK(value(table::flows, key).empty());
 }
 
+TEST_CASE_METHOD(fixture, "a lease of three seconds outlives a node that stands still, whenever it stops") {
+  const auto key = key_at("s2", table::flows);
+  REQUIRE_FALSE(lease(store::lease_action::grant, 7, 3s));
+  REQUIRE(op(store::put_op{table::flows, key, "v", 7})->ok());
+  const auto after = GENERATE(0ms, 250ms, 500ms, 750ms, 1000ms);
+  sim.advance(after);
+  silence("s2");
+  sim.advance(1s - after);
+  for (int renewal = 0; renewal < 6; ++renewal) { // as an edge does
+    const auto before = sim.system().clock().now();
+    REQUIRE_FALSE(lease(store::lease_action::renew, 7));
+    CHECK((renewal < 2 || sim.system().clock().now() == before));
+    sim.advance(1s);
+  }
+  CHECK(value(table::flows, key) == "v");
+}
+
 TEST_CASE_METHOD(fixture, "an owner that was cut off longer than its lease is told that it lost it") {
   const auto key = key_at("s2", table::flows);
   REQUIRE_FALSE(lease(store::lease_action::grant, 7));
