@@ -45,6 +45,22 @@ TEST_CASE("a visitor that says nothing is still reached when the edge's actors h
   CHECK(route_to(w) == before);
 }
 
+TEST_CASE("the next process of an edge renews the lease of the former one's visitors") {
+  world w;
+  const auto lease_of = [&](const ip_prefix& eid) {
+    return w.execute(store::get_op{store::table::mappings, model::keys::mapping(0, eid)}).found.value().lease;
+  };
+  const auto next_host = parse_prefix("10.2.0.8/32").value(), own = parse_prefix("10.1.0.0/24").value();
+  w.tell(dataplane::host_appeared{2, 0, host.address});
+  const auto of_former_process = lease_of(own);
+  ++w.lease;
+  caf::anon_send_exit(w.e1.directory->find(edge_names::controller("e1")), caf::exit_reason::kill);
+  w.pass(1s);
+  w.tell(dataplane::host_appeared{2, 0, next_host.address});
+  REQUIRE(lease_of(own) != of_former_process);
+  CHECK(lease_of(host) == lease_of(next_host));
+}
+
 TEST_CASE("of too many visitors the first is forgotten, until it sends again") {
   world w;
   const auto visitor = [](std::uint32_t number) { return ip_address::v4(0x0a02'0000 + number); };

@@ -57,6 +57,10 @@ expected<path_program, unresolved_instance> compile_path(const model::service_pa
                                                          const std::string& node) {
   path_program program{path.id, {}, path.tenant};
   for (const auto& name : path.instances) {
+    if (program.chain_length() == max_path_hops && name != model::not_crossed) // no service has such a chain
+      return unexpected{unresolved_instance{name}};
+    if (name == model::bypassed)
+      program.add_bypassed();
     if (!model::is_instance(name))
       continue;
     const auto where = instances.find(name);

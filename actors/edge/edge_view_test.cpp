@@ -84,6 +84,14 @@ TEST_CASE("a path's hops are arms where the instance runs here and RLOCs elsewhe
   CHECK(at_dc1->hops[1] == dataplane::path_hop{false, no_port, no_port, *parse_ip("172.16.3.2")});
 }
 
+TEST_CASE("a class that is bypassed keeps its place on the path, and a branch that is not taken has none") {
+  const std::string bypassed{model::bypassed}, not_crossed{model::not_crossed};
+  const auto program = compile_path({0x10, "web", {not_crossed, bypassed, "fw-1", bypassed}}, instances, {}, "dc2");
+  CHECK(program->hops.size() == 1);
+  CHECK(program->bypassed == 0b101);
+  CHECK_FALSE(compile_path({0x10, "web", std::vector(17, bypassed)}, instances, {}, "dc2"));
+}
+
 TEST_CASE("an instance that nobody registered, or that should be here and is not running, is named") {
   CHECK(compile_path({0x10, "web", {"fw-9"}}, instances, {}, "dc1").error().name == "fw-9");
   CHECK(compile_path({0x10, "web", {"fw-1"}}, instances, {}, "dc1").error().name == "fw-1");

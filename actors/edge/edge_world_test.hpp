@@ -154,7 +154,6 @@ struct world {
 
     edge_controller_settings controller;
     controller.node = "e1";
-    controller.lease = 77;
     controller.traces = traces;
     controller.mappings = {{0, *parse_prefix("10.1.0.0/24"), "e1", rloc_of_e1}};
     switch_agent_settings agent;
@@ -180,7 +179,8 @@ struct world {
     add(edge_names::switch_agent("e1"), [this, agent](caf::local_actor& parent) {
       return parent.spawn<switch_agent>(agent, fast_path, e1_client, e1.directory);
     });
-    add(edge_names::controller("e1"), [this, controller](caf::local_actor& parent) {
+    add(edge_names::controller("e1"), [this, controller](caf::local_actor& parent) mutable {
+      controller.lease = lease;
       return parent.spawn<edge_controller>(controller, caf::actor_cast<caf::actor>(&parent), e1_client, e1.directory);
     });
     supervisor = simulation.own(simulation.system().spawn<runtime::supervisor>("edge/e1", runtime::supervisor_options{},
@@ -249,6 +249,8 @@ struct world {
     return found ? model::decode<model::flow_record>(found->value) : std::nullopt;
   }
 
+  /// Of the edge's process: the next controller has it.
+  store::lease_id lease = 77;
   runtime::simulation simulation;
   runtime::transport e1 = simulation.node("e1"), s1 = simulation.node("s1");
   std::shared_ptr<const store::hash_ring> ring =

@@ -214,7 +214,7 @@ place edge_switch::place_at(const port_config& port, std::uint16_t vlan) const n
     const auto* hop = hop_at(program, {way, k});
     if (hop->vlan == vlan && (way == direction::forward ? hop->out_arm : hop->in_arm) == port.id)
       return place::path(program.tenant, spi_of(program.id, way),
-                         static_cast<std::uint8_t>(initial_service_index - k - 1));
+                         service_index_of(program, {way, static_cast<std::uint8_t>(k + 1)}));
   }
   return here;
 }
@@ -381,10 +381,10 @@ void edge_switch::miss_on_path(arrival& in) noexcept {
     return ask_agent_for_path(in, path);
   }
 
-  const path_step step{direction_of_spi(in.where.spi()),
-                       static_cast<std::uint8_t>(initial_service_index - in.where.si())};
-  if (step.position > found.program.hops.size())
+  const auto meant = step_at(found.program, direction_of_spi(in.where.spi()), in.where.si());
+  if (!meant)
     return drop(in.frame, drop_reason::bad_service_index);
+  const auto step = *meant;
   displaced_holds displaced;
   const auto tuple = flow_of(in);
   const install_flow order{

@@ -6,7 +6,7 @@ namespace glocal::dataplane {
 
 void edge_switch::take_step(arrival& in, const path_program& path, path_step step, const eid_route* route) noexcept {
   const overlay_header header{.spi = spi_of(path.id, step.way),
-                              .si = static_cast<std::uint8_t>(initial_service_index - step.position),
+                              .si = service_index_of(path, step),
                               .nsh_ttl = in.nsh_ttl,
                               .has_nsh = true,
                               .instance_id = in.where.tenant()};

@@ -88,7 +88,7 @@ drop_verdict edge_switch::probe_entry(const arrival& in, flow_table::entry entry
   tracer_.hit(in.frame, flow, step, path.id);
   tracer_.stepped(in.frame, path, step);
   const overlay_header header{.spi = spi_of(path.id, step.way),
-                              .si = static_cast<std::uint8_t>(initial_service_index - step.position),
+                              .si = service_index_of(path, step),
                               .has_nsh = true,
                               .instance_id = in.where.tenant()};
   const auto* hop = hop_at(path, step);

@@ -216,7 +216,7 @@ bool edge_switch::pass_simple(const simple_arrival& in, const eid_table::tenant_
 bool edge_switch::step_simple(const simple_arrival& in, const path_program& path, path_step step,
                               const eid_route* route) noexcept {
   const overlay_header header{.spi = spi_of(path.id, step.way),
-                              .si = static_cast<std::uint8_t>(initial_service_index - step.position),
+                              .si = service_index_of(path, step),
                               .has_nsh = true,
                               .instance_id = in.port.where.tenant()};
   const auto* hop = hop_at(path, step);

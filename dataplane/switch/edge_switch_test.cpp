@@ -284,6 +284,31 @@ TEST_CASE("a path the store does not know is dropped, and asked for again later"
   CHECK(it.new_drops() == "hold_timeout 1");
 }
 
+TEST_CASE("no packet gets past a function because edges disagree on whether another is bypassed") {
+  edge it;
+  // The function here is the second of three classes, for requests and for replies.
+  path_program chain{path, {}};
+  const bool has_first = GENERATE(true, false), has_last = GENERATE(true, false);
+  has_first ? chain.hops.push_back(remote_hop(another_edge)) : chain.add_bypassed();
+  chain.hops.push_back(local_hop(in_arm, out_arm));
+  has_last ? chain.hops.push_back(remote_hop(another_edge)) : chain.add_bypassed();
+  it.order(set_path{chain});
+  for (int packet = 0; packet < 2; ++packet) { // the first has no entry yet
+    it.receive(under, from_overlay(request().build(), at_step(path, 254)));
+    it.receive(under, from_overlay(reply().build(), at_step(path + 1, 254)));
+    CHECK(it.sent_flows() == flows{"2 51514>80", "3 80>51514"});
+  }
+  it.receive(out_arm, request().build());
+  CHECK(it.sent_flows() == flows{has_last ? "1 100/253 51514>80" : "1 100/252 51514>80"});
+  it.receive(in_arm, reply().build());
+  CHECK(it.sent_flows() == flows{has_first ? "1 101/253 80>51514" : "0 80>51514"});
+  // From an edge that takes the first class to be here still.
+  it.receive(under, from_overlay(request().build(), at_step(path, 255)));
+  CHECK(it.sent_flows() == flows{has_first ? "1 100/255 51514>80" : "2 51514>80"});
+  it.receive(under, from_overlay(request().build(), at_step(path, 251)));
+  CHECK(it.new_drops() == "bad_service_index 1");
+}
+
 TEST_CASE("a position beyond the end of the path is an error") {
   edge it;
   it.order(set_path{here()});

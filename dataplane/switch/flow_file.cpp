@@ -88,7 +88,10 @@ struct flow_file::flow_record {
 
 struct flow_file::path_record {
   struct hop {
+    static constexpr std::uint8_t bypassed = 2;
+
     stored_address rloc;
+    /// 0, 1, or `bypassed`.
     std::uint8_t local;
     std::uint16_t in_arm, out_arm, vlan;
   };
@@ -227,6 +230,10 @@ std::optional<flow_file::stored_path> flow_file::read_path(std::uint32_t slot) c
   out.program.tenant = body.tenant;
   for (std::size_t i = 0; i < body.hops; ++i) {
     const auto& from = body.each[i];
+    if (from.local == path_record::hop::bypassed) {
+      out.program.add_bypassed();
+      continue;
+    }
     path_hop hop{from.local == 1, from.in_arm, from.out_arm, {}, from.vlan};
     if (!from.rloc.read(hop.rloc))
       return {};
@@ -274,9 +281,13 @@ void flow_file::write_path(std::uint32_t slot, const path_program& program, std:
   body.id = program.id;
   body.tenant = program.tenant;
   body.account = account;
-  body.hops = static_cast<std::uint16_t>(program.hops.size());
-  for (std::size_t i = 0; i < program.hops.size(); ++i) {
-    const auto& hop = program.hops[i];
+  body.hops = static_cast<std::uint16_t>(program.chain_length());
+  for (std::size_t i = 0, next = 0; i < body.hops; ++i) {
+    if (program.is_bypassed(i)) {
+      body.each[i].local = path_record::hop::bypassed;
+      continue;
+    }
+    const auto& hop = program.hops[next++];
     body.each[i] = {stored_address::of(hop.rloc), static_cast<std::uint8_t>(hop.local ? 1 : 0), hop.in_arm, hop.out_arm,
                     hop.vlan};
   }

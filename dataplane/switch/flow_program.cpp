@@ -3,6 +3,32 @@
 #include <algorithm>
 
 namespace glocal::dataplane {
+namespace {
+
+/// Of the class that packets going `way` come to as their `index`-th.
+bool is_bypassed(const path_program& path, direction way, std::size_t index) noexcept {
+  return path.is_bypassed(way == direction::forward ? index : path.chain_length() - 1 - index);
+}
+
+} // namespace
+
+std::size_t bypassed_before(const path_program& path, path_step step) noexcept {
+  std::size_t out = 0;
+  for (std::size_t index = 0; index < path.chain_length() && index <= step.position + out; ++index)
+    out += is_bypassed(path, step.way, index) ? 1 : 0;
+  return out;
+}
+
+std::optional<path_step> step_at(const path_program& path, direction way, std::uint8_t si) noexcept {
+  const std::size_t behind = initial_service_index - si;
+  if (behind > path.chain_length())
+    return std::nullopt;
+  path_step out{way, 0};
+  for (std::size_t index = 0; index < behind; ++index)
+    if (!is_bypassed(path, way, index))
+      ++out.position;
+  return out;
+}
 
 const path_hop* hop_at(const path_program& path, path_step step) noexcept {
   const auto count = path.hops.size();
@@ -35,7 +61,7 @@ void flow_program::add_direction(direction way, std::uint32_t tenant, const path
   else if (source != nullptr && source->is_site())
     add(place::site(tenant), 0); // at whichever edge it sends to
   const auto arrival_at = [&](std::size_t k) {
-    return place::path(tenant, spi_of(path.id, way), static_cast<std::uint8_t>(initial_service_index - k));
+    return place::path(tenant, spi_of(path.id, way), service_index_of(path, {way, static_cast<std::uint8_t>(k)}));
   };
   came_from_here = came_from_here && first_hop == 0;
   bool has_arrival = false; // whether the hop before has added that of this step

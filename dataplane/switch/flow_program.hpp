@@ -12,13 +12,15 @@
 //   both of a hop that has moved away, for as long as its old arms are there
 // A hop that rewrites gives packets back with its path's tag and any addresses: the switch takes them for an overlay
 // arrival at the next step, so that is where their entry is, and a tuple nobody has seen installs itself there.
-// Step k < n delivers to hop k; step n goes on by destination EID. Source: RFC 8300 section 3, RFC 7665 section 4.
+// Step k < n delivers to hop k; step n goes on by destination EID. Behind a bypassed class SIs are lower by one.
+// Source: RFC 8300 section 3, RFC 7665 section 4.
 
 #include "dataplane/switch/eid_table.hpp"
 #include "dataplane/switch/path_program.hpp"
 #include "dataplane/switch/place.hpp"
 
 #include <array>
+#include <optional>
 #include <span>
 
 namespace glocal::dataplane {
@@ -70,5 +72,17 @@ private:
 
 /// The hop `step` delivers to; nullptr at the egress. REQUIRES: step.position <= path.hops.size().
 [[nodiscard]] const path_hop* hop_at(const path_program& path, path_step step) noexcept;
+
+/// How many classes are bypassed before the hop of `step`.
+[[nodiscard]] std::size_t bypassed_before(const path_program& path, path_step step) noexcept;
+
+/// The SI of a packet that is to take `step`. REQUIRES: step.position <= path.hops.size().
+[[nodiscard]] inline std::uint8_t service_index_of(const path_program& path, path_step step) noexcept {
+  const auto si = std::size_t{initial_service_index} - step.position;
+  return static_cast<std::uint8_t>(path.bypassed == 0 ? si : si - bypassed_before(path, step));
+}
+
+/// The step of a packet that comes with `si`; nothing beyond the end of the path.
+[[nodiscard]] std::optional<path_step> step_at(const path_program& path, direction way, std::uint8_t si) noexcept;
 
 } // namespace glocal::dataplane

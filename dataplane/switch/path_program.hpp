@@ -6,10 +6,14 @@
 // = 255 - k reads "to be delivered to hop k", counted in the packet's own direction; k == hops.size() is the egress,
 // where the packet goes on by its destination EID. Forward traffic enters an instance by its `in` arm and leaves by
 // `out`; reverse traffic the other way around.
+//
+// A class that is bypassed keeps its SI, which then reads as that of the hop behind it. So an SI names the same class
+// at edges that disagree on what is bypassed, as they do after each change: else one would take it for a later hop's.
 
 #include "base/net.hpp"
 #include "dataplane/switch/port_config.hpp"
 
+#include <bit>
 #include <cstdint>
 #include <vector>
 
@@ -51,7 +55,17 @@ struct path_program {
   std::vector<path_hop> hops;
   /// Whose flows are on it; asked for where a tag says on which path a packet is.
   std::uint32_t tenant = 0;
+  /// Bit i: the chain's i-th class is bypassed, and so not among `hops`. Together they are at most `max_path_hops`.
+  std::uint16_t bypassed = 0;
 
+  /// Hops and bypassed classes.
+  [[nodiscard]] std::size_t chain_length() const noexcept {
+    return hops.size() + static_cast<std::size_t>(std::popcount(bypassed));
+  }
+  /// REQUIRES: index < max_path_hops.
+  [[nodiscard]] bool is_bypassed(std::size_t index) const noexcept { return (unsigned{bypassed} >> index & 1u) != 0; }
+  /// At the end of the chain. REQUIRES: chain_length() < max_path_hops.
+  void add_bypassed() noexcept { bypassed = static_cast<std::uint16_t>(bypassed | 1u << chain_length()); }
   bool operator==(const path_program&) const = default;
 };
 
@@ -73,7 +87,7 @@ enum class direction : std::uint8_t { forward, reverse };
   return way == direction::forward ? path : path + 1;
 }
 
-/// True when an lcore can hold it: even id below 2^24, at most `max_path_hops` hops, hops with two arms of their
+/// True when an lcore can hold it: even id below 2^24, a chain of at most `max_path_hops`, hops with two arms of their
 /// own below `max_ports` or none, remote ones with a unicast RLOC, tags at arms only.
 [[nodiscard]] bool is_valid(const path_program& path) noexcept;
 

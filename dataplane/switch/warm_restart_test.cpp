@@ -107,6 +107,18 @@ TEST_CASE("a path that moved while nobody was there moves its restored flows") {
   CHECK(after.sent_flows() == flows{"1 100/255 51514>80"});
 }
 
+TEST_CASE("a class that is bypassed has its service index after a restart, too") {
+  warm_edge node;
+  auto& before = node.start();
+  before.receive(host, request().build());
+  auto chain = elsewhere();
+  chain.bypassed = 0b101;
+  decide(before, before.packet_ins().at(0), chain);
+  auto& after = node.start();
+  after.receive(host, request(51514, tcp_flag::ack).build());
+  CHECK(after.sent_flows() == flows{"1 100/254 51514>80"});
+}
+
 TEST_CASE("a path whose place moves at a restart is in the file all the while") {
   warm_edge node;
   auto& before = node.start();

@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """A cluster drawn by lot, and mishaps and chores, up to three in a row. No packet may ever get past a class of its chain, in either direction; and
 after each round old flows go on, new ones begin, and all have their rows in the store and the paths that they had. A TCP connection may break only
-when a function that knows it, or that function's edge, was out. Flows that have ended on the way leave no rows behind.
+when a function that knows it, or that function's edge, was out, or its own edge has forgotten it. Flows that have ended on the way leave no rows behind.
 
     tests/system/churn.py --seeds 1..20 --rounds 9
 
@@ -51,8 +51,8 @@ while True:
             port.sendto(bytes([crossed]) + data[1:], sender)
 """
 # Asks on all of its flows all the time, short and in fragments. At a line "begin MARKS..." it begins flows that may have one of these, and says
-# which of all have not been answered since, once there are none or its patience ends; and which ever had other marks. And all the time it has flows of one
-# packet, to port 9, until a line "end".
+# which of all have not been answered since, once there are none or its patience ends; and which ever had other marks. After "cold" the old flows may have
+# them, too. And all the time it has flows of one packet, to port 9, until a line "end".
 ASKER = SOCKETS + """
 import json, time
 flows, silent, round_, has_ended = {}, None, 0, False
@@ -71,6 +71,10 @@ while True:
             if flow is sys.stdin:
                 word, *chains = sys.stdin.buffer.raw.readline().split()
                 has_ended = word == b"end"
+                if b"cold" in chains:
+                    chains.remove(b"cold")
+                    for _, allowed, _, _ in flows.values():
+                        allowed.update(map(int, chains))
                 round_, deadline = round_ + 1, time.monotonic() + 30
                 for address, size in ((address, size) for address in sys.argv[1:] for size in (1, 3000)):
                     made = open_socket(address)
@@ -165,9 +169,11 @@ class Churn:
         self.instances = {f"{each['name']}-{number}": dice.choice(self.edges) for each in self.classes for number in range(dice.randint(1, 2))}
         self.made = 2
         self.forgetful = set()  # instances that may have lost their state, or their flows, in this round
-        tenant = dice.choice((0, 7))
+        self.is_cold = False  # whether an edge that has decided flows has forgotten them, in this round
+        tenant = self.tenant = dice.choice((0, 7))
         self.service = {"name": "all", "tenant": tenant, "match": [{"source": "10.1.0.0/24"}, {"source": "2001:db8:1::/64"}]}
-        self.draw_chain()
+        self.draw_chain(self.service)
+        self.second = None  # for TCP, before the other
         address, length = dice.choice((("172.{}.{}.{}", 30), ("fd00:{}:{}::{}", 64)))
         underlay = {"routers": ["core", "spare"], "links": [{"between": ["core", "spare"], "subnet": f"{address.format(17, 0, 0)}/{length}"}]}
         nodes, self.cafes = [], {}
@@ -182,10 +188,12 @@ class Churn:
         for host, number in HOMES.items():
             dice.choice(nodes)["attachments"].append(attachment(number, host, tenant))
         self.edge_of = {each["host"]["name"]: node["name"] for node in nodes for each in node["attachments"]}
+        self.deciders = {self.edge_of["client"]}
         self.places = {host: host for host in HOMES}  # whose cable each has
         nodes += [{"name": name, "roles": ["store", "mano"], "control": f"10.255.0.{n}:7400"} for n, name in enumerate(STORES, 21)]
         store = dice.choice(({"slots": 8}, {"slots": 8, "register": {"etcd": "local"}}, {"backend": "etcd"}))
         self.has_own_store = "backend" not in store
+        self.wipeable = STORES if "register" in store else STORES[1:]  # the first keeps the embedded register
         self.file = self.write("churn.yaml", {
             "cluster": CLUSTER, "management": "10.255.0.0/24", "underlay": underlay, "nodes": nodes,
             "flow": {"exact_match": dice.choice(("all", "services")), "idle_timeout": f"{IDLE_S}s"},
@@ -196,10 +204,10 @@ class Churn:
         (self.directory / name).write_text(json.dumps(content, indent=1))
         return self.directory / name
 
-    def draw_chain(self):
+    def draw_chain(self, service):
         names = [each["name"] for each in self.classes]
-        self.service |= {"chain": self.dice.sample(names, self.dice.randint(1, len(names))), "policy": self.dice.choice(POLICIES),
-                         "affinity": self.dice.choice(("strict", "provisional"))}
+        service |= {"chain": self.dice.sample(names, self.dice.randint(1, len(names))), "policy": self.dice.choice(POLICIES),
+                    "affinity": self.dice.choice(("strict", "provisional"))}
 
     def marks(self):
         """All that a packet may have."""
@@ -223,12 +231,42 @@ class Churn:
         in_host(node, "kill", f"-{name}", pid)
         return pid
 
+    def await_back(self, node, pid):
+        eventually(lambda: (now := status_by_node()[node]).get("ready") and now["pid"] != pid, f"{node} is back", 60)
+
     def kill(self):
         """a node is killed"""
         node = self.dice.choice((*self.edges, *self.edges, *STORES))
-        pid = self.signal(node, "KILL")
-        eventually(lambda: (now := status_by_node()[node]).get("ready") and now["pid"] != pid, f"{node} is back", 60)
+        self.await_back(node, self.signal(node, "KILL"))
         return node
+
+    def kill_without(self, node, files):
+        pid = self.signal(node, "STOP")
+        in_host(node, "sh", "-ec", f"cd {run_directory()}/{CLUSTER}; rm -r {files}; kill -KILL {pid}")
+        self.await_back(node, pid)
+        return node
+
+    def kill_cold(self):
+        """an edge is killed, and forgets its flows"""
+        edge = self.dice.choice(self.edges)
+        self.is_cold |= edge in self.deciders
+        return self.kill_without(edge, f"{edge}.flows*")
+
+    def wipe_store(self):
+        """a store node loses its disk"""
+        node = self.dice.choice(self.wipeable)
+        if not self.has_own_store:
+            return "not on etcd"
+        eventually(lambda: glocal("store", "status", check=False).returncode == 0, "all slots have their copies", 60)
+        return self.kill_without(node, f"{node}.store {node}.store-log")
+
+    def kill_stores(self):
+        """all store nodes are killed at once"""
+        pids = [status_by_node()[node]["pid"] for node in STORES]
+        in_host(STORES[0], "kill", "-KILL", *pids)
+        for node, pid in zip(STORES, pids):
+            self.await_back(node, pid)
+        return len(pids)
 
     def kill_with_instances(self):
         """an edge is killed, and its instances end meanwhile"""
@@ -237,7 +275,7 @@ class Churn:
         for name in filter(self.is_netns, (name for name, where in self.instances.items() if where == edge)):
             in_host(name, "ip", "link", "delete", "in")
         in_host(edge, "kill", "-KILL", pid)
-        eventually(lambda: (now := status_by_node()[edge]).get("ready") and now["pid"] != pid, f"{edge} is back", 60)
+        self.await_back(edge, pid)
         self.await_instances()
         return edge
 
@@ -252,6 +290,8 @@ class Churn:
         if new is None:
             return "nowhere"
         self.places[host] = new
+        if host == "client":
+            self.deciders.add(self.edge_of[new])
         home, there = HOMES[host], (HOMES | self.cafes)[new]
         # The cable is its own or a cafe's, which gets it back afterwards.
         shell = ["ip link set eth0 down; ip address flush eth0; ip link set eth0 name home" if old == host else f"ip link set eth0 netns {old}",
@@ -266,7 +306,7 @@ class Churn:
     def is_known_at(self, host, address, length, place):
         # One that only listens is found by nobody. It says something when it comes, as any does.
         in_host(host, "bash", "-c", f"echo > /dev/udp/{'2001:db8:99::1' if length == 128 else '10.99.0.1'}/9")
-        row = subprocess.run([GLOCAL, "get", "mappings", f"{self.service['tenant']}/{address}/{length}", "--raw"], capture_output=True).stdout
+        row = subprocess.run([GLOCAL, "get", "mappings", f"{self.tenant}/{address}/{length}", "--raw"], capture_output=True).stdout
         return self.edge_of[place].encode() in row
 
     def wait(self):
@@ -380,9 +420,35 @@ class Churn:
 
     def change(self):
         """the service changes"""
-        self.draw_chain()
-        glocal("service", "apply", self.write("service.yaml", {"services": [self.service]}))
-        return " ".join(self.service["chain"])
+        return self.apply(self.service)
+
+    def apply(self, service):
+        self.draw_chain(service)
+        glocal("service", "apply", self.write("service.yaml", {"services": [service]}))
+        return " ".join(service["chain"])
+
+    def change_second(self):
+        """a second service takes TCP"""
+        if self.second and self.dice.random() < 0.5:
+            glocal("service", "rm", "tcp")
+            self.second = None
+            return "no more"
+        self.second = {"name": "tcp", "tenant": self.tenant, "priority": 1000, "match": [each | {"protocol": "tcp"} for each in self.service["match"]]}
+        return self.apply(self.second)
+
+    def change_class(self):
+        """a class that keeps no state is upgraded"""
+        chosen = self.dice.choice(self.classes)
+        if chosen["stateful"]:
+            return "none"
+        self.made += 1
+        chosen["setup"] = [f"{GLOCAL}-ddos-filter --rate 0 --sources {1024 + self.made}"] if "driver" in chosen else [*chosen["setup"], "true"]
+        glocal("service", "apply", self.write("class.yaml", {"vnf_classes": [chosen | {"tenants": [self.tenant]}]}))
+        members = [name for name in self.instances if name[:2] == chosen["name"]]
+        eventually(lambda: len(members) == 1 or not any(each["outdated"] for each in glocal_json("vnf", "instances")["instances"] if each["name"] in members),
+                   f"{members} are made anew", 90)
+        self.await_instances()
+        return chosen["name"]
 
 
 def talk_to(program):
@@ -414,6 +480,9 @@ def scenario(report, directory, seed, rounds):
     churn = Churn(seed, directory)
     glocal("up", churn.file)
     await_edges(churn.edges, "all")
+    for host in HOMES:
+        if churn.dice.random() < 0.5:
+            in_host(host, "ethtool", "-K", "eth0", "tx", "on", "sg", "on", "tso", "on")
     for program in ECHO, TCP_ECHO:
         start_in_host("server", "/usr/bin/python3", "-c", program, *SERVER).stdout.readline()
     asker, caller = talk_to(ASKER), talk_to(CALLER)
@@ -424,25 +493,28 @@ def scenario(report, directory, seed, rounds):
         began = time.monotonic()
         # Until then a path that is just beginning may yet be led past an edge that is back.
         eventually(lambda: all(map(hears_all, churn.edges)), f"{what}: all edges answer", 30)
-        print("begin" if left else "end", *chains, file=asker.stdin, flush=True)
+        print("begin" if left else "end", *chains, *["cold"] * churn.is_cold, file=asker.stdin, flush=True)
         seen = json.loads(asker.stdout.readline())
         if seen["silent"] or seen["wrong"]:
             fail(json.dumps(seen))
-        print(json.dumps([flow for flow, path in rows.items() if churn.forgetful & set(paths[path])]), file=caller.stdin, flush=True)
+        print(json.dumps([flow for flow, path in rows.items() if churn.is_cold or churn.forgetful & set(paths[path])]), file=caller.stdin, flush=True)
         connections = json.loads(caller.stdout.readline() or fail("no connection can be made"))
         if broken := [f"{flow} on {rows.get(flow)} {paths.get(rows.get(flow))}" for flow, goes_on in connections.items() if not goes_on]:
             fail(f"broken: {broken}")
         before, rows = rows, eventually(lambda: rows_of(seen["flows"], connections), f"{what}: each flow has its row in the store", 30)
-        if anew := [flow for flow, path in rows.items() if before.get(flow, path) != path]:
+        if anew := [flow for flow, path in rows.items() if before.get(flow, path) != path and not churn.is_cold]:
             fail(f"decided anew: {[(flow, before[flow], rows[flow]) for flow in anew]}")
         paths = {each["id"]: each["instances"] for each in glocal_json("chain", "ls")["paths"]}
         report.check(True, what, f"{seen['flows']} flows and {len(connections)} connections after {time.monotonic() - began:.1f} s")
         what, chains = "", churn.marks()
         churn.forgetful.clear()
+        churn.is_cold = False
         for _ in range(churn.dice.choice((1, 1, 2, 3)) if left else 0):
             step = churn.dice.choice((churn.kill, churn.kill_cut_off, churn.kill_actor, churn.kill_actor, churn.kill_actor, churn.pause, churn.cut,
                                       churn.cut, churn.break_instance, churn.move, churn.move, churn.replace, churn.change, churn.upgrade,
-                                      churn.drain_store, churn.kill_with_instances, churn.roam, churn.roam, churn.roam, churn.wait))
+                                      churn.drain_store, churn.kill_with_instances, churn.roam, churn.roam, churn.roam, churn.wait,
+                                      churn.kill_cold, churn.kill_cold, churn.wipe_store, churn.kill_stores, churn.change_second, churn.change_second,
+                                      churn.change_class))
             what += f"{'; ' if what else ''}{step.__doc__}: {step()}"
             chains |= churn.marks()
     what = "at the end"
