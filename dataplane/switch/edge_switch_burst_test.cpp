@@ -60,6 +60,17 @@ std::string describe(const packet_in& asked) {
          std::to_string(asked.rule_cookie) + " spi " + std::to_string(asked.spi);
 }
 
+/// The packet-ins among its events, and the flows that it has taken back by a reply.
+std::pair<std::vector<packet_in>, std::vector<five_tuple>> news_of(edge& it) {
+  std::pair<std::vector<packet_in>, std::vector<five_tuple>> out;
+  for (const auto& each : it.events())
+    if (const auto* listed = std::get_if<flow_listed>(&each))
+      out.second.push_back(listed->forward);
+    else if (!std::holds_alternative<flow_removed>(each)) // of those, in an order of each table's own
+      out.first.push_back(std::get<packet_in>(each));
+  return out;
+}
+
 void compare(std::uint64_t seed, const switch_config& config) {
   INFO("GLOCAL_SEED=" << seed);
   std::mt19937_64 random{seed};
@@ -90,7 +101,9 @@ void compare(std::uint64_t seed, const switch_config& config) {
     const auto left = by_port(together.sent()), wanted = by_port(singly.sent());
     REQUIRE(left == wanted);
     REQUIRE(together.new_drops() == singly.new_drops());
-    const auto asked = together.packet_ins(), wanted_asked = singly.packet_ins();
+    const auto news = news_of(together), wanted_news = news_of(singly);
+    REQUIRE(news.second == wanted_news.second);
+    const auto &asked = news.first, &wanted_asked = wanted_news.first;
     REQUIRE(asked.size() == wanted_asked.size());
     for (std::size_t i = 0; i < asked.size(); ++i) {
       REQUIRE(describe(asked[i]) == describe(wanted_asked[i]));

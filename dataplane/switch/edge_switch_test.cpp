@@ -239,7 +239,9 @@ TEST_CASE("an unknown path is asked for once, whatever flows come on it, and the
   it.receive(out_arm, request(1).build());
   it.receive(in_arm, reply(1).build());
   CHECK(it.sent_flows() == flows{"1 100/254 1>80", "0 80>1"});
-  CHECK(it.packet_ins().empty());
+  const auto told = it.events(); // no question: the reply's flow began here
+  REQUIRE(told.size() == 1);
+  CHECK(std::get<flow_listed>(told[0]).forward.source_port == 3);
   CHECK(it.new_drops() == "none");
 }
 
@@ -307,6 +309,23 @@ TEST_CASE("no packet gets past a function because edges disagree on whether anot
   CHECK(it.sent_flows() == flows{has_first ? "1 100/255 51514>80" : "2 51514>80"});
   it.receive(under, from_overlay(request().build(), at_step(path, 251)));
   CHECK(it.new_drops() == "bad_service_index 1");
+}
+
+TEST_CASE("a flow that began here and was forgotten is this edge's again when a reply comes") {
+  edge it;
+  it.order(set_path{elsewhere()});
+  for (int packet = 0; packet < 2; ++packet)
+    it.receive(under, from_overlay(reply().build(), at_step(path + 1, 254)));
+  // Not so one that began elsewhere.
+  const auto to_another = packet_builder{}.ip("10.1.0.7", "203.0.113.9").tcp(80, 40000).build();
+  it.receive(under, from_overlay(to_another, at_step(path + 1, 254)));
+  const auto told = it.events();
+  REQUIRE(told.size() == 1);
+  CHECK(std::get<flow_listed>(told[0]).forward == parsed(request().build()).tuple);
+  it.advance(61s);
+  const auto ended = it.events();
+  REQUIRE(ended.size() == 1);
+  CHECK(std::get<flow_removed>(ended[0]).path == path);
 }
 
 TEST_CASE("a position beyond the end of the path is an error") {

@@ -22,6 +22,16 @@ for _ in sys.stdin:
     site.request("GET", "/body.bin")
     print(hashlib.sha256(site.getresponse().read()).hexdigest(), flush=True)
 """
+# Says who it is when the page has begun, and reads on at a line.
+SLOW_READER = f"""
+import hashlib, http.client, sys
+site = http.client.HTTPConnection("{GOOD}", timeout=60)
+site.request("GET", "/body.bin")
+page = site.getresponse()
+print("%s:%d" % site.sock.getsockname(), flush=True)
+sys.stdin.readline()
+print(hashlib.sha256(page.read()).hexdigest())
+"""
 
 
 def edge(name):
@@ -68,6 +78,23 @@ def check_lost(report):
     # Other edges' probes are lost as well; what was counted before, thousands, is not.
     report.check(300 <= lost < RING_FRAMES, "what came while an edge was down is counted by its next process", lost)
     report.check("edge_down" in glocal("status").stdout, "and shown", "glocal status")
+
+
+def check_cold(report, web):
+    """A download whose reader pauses: all that comes of it are the server's questions whether there is room again."""
+    with subprocess.Popen([GLOCAL, "exec", "subscriber", "--", "/usr/bin/python3", "-c", SLOW_READER], stdin=subprocess.PIPE,
+                          stdout=subprocess.PIPE, text=True) as reader:
+        name = reader.stdout.readline().strip()
+
+        def row():
+            return next((one for one in glocal_json("flow", "ls")["flows"] if one["tuple"].startswith(f"tcp {name} ")), None)
+
+        decided, pid = row(), status_by_node()[DECIDER]["pid"]
+        in_host(DECIDER, "sh", "-c", f"kill -STOP {pid}; rm {run_directory()}/{CLUSTER}/{DECIDER}.flows*; kill -KILL {pid}")
+        back_after(DECIDER, pid)
+        taken = eventually(lambda: (now := row()) and now["version"] != decided["version"] and now, "the new process takes over the row", 60)
+        report.check(taken["path"] == decided["path"], "an edge that has forgotten its flows takes one back by its replies", taken["path"])
+        report.check(reader.communicate("\n")[0].strip() == web.sha256, "and the download arrives whole", name)
 
 
 def config(directory):
@@ -140,6 +167,8 @@ def run(report, directory):
             eventually(lambda: status_by_node()[name].get("pid", pid) != pid, f"{name} is back", 60)
             report.check(fetches(), f"and {name} itself", "likewise")
             in_host(name, "ip", "link", "set", "mgmt0", "up")
+    await_edges(EDGES, "web")
+    check_cold(report, web)
 
 
 if __name__ == "__main__":
