@@ -1,9 +1,9 @@
 #include "node/daemon/store_caller.hpp"
 
+#include "node/daemon/http_api.hpp"
 #include "node/daemon/store_view.hpp"
 #include "runtime/errors.hpp"
 
-#include <stdexcept>
 #include <string>
 
 namespace glocal::node {
@@ -13,7 +13,7 @@ std::vector<store::entry> store_caller::read_table(store::table table) const {
   constexpr std::chrono::seconds scan_timeout{10};
   const auto view = find(store_view_name);
   if (!view)
-    throw std::runtime_error{"the store view is not running"};
+    throw api_refusal{503, "the store view is not running", "unavailable"};
   scanned_table answer;
   std::string failure;
   caf::scoped_actor self{system_};
@@ -21,7 +21,7 @@ std::vector<store::entry> store_caller::read_table(store::table table) const {
       .receive([&](scanned_table& scanned) { answer = std::move(scanned); },
                [&](const caf::error& error) { failure = runtime::describe(error); });
   if (!failure.empty())
-    throw std::runtime_error{"table " + std::string{store::name(table)} + " can't be read: " + failure};
+    throw api_refusal{503, "table " + std::string{store::name(table)} + " can't be read: " + failure, "unavailable"};
   return std::move(answer.entries);
 }
 

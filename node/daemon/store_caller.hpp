@@ -50,7 +50,7 @@ public:
     return ask<actors::store_messages::executed>(actors::store_messages::execute{std::move(operations), within},
                                                  within);
   }
-  /// All entries of a table, up to store_view::max_entries. Throws std::runtime_error with what to tell a person.
+  /// All entries of a table, up to store_view::max_entries. Throws api_refusal 503: another node may know.
   [[nodiscard]] std::vector<store::entry> read_table(store::table table) const;
 
 private:

@@ -148,7 +148,7 @@ def vnf_class(number, dice):
             "setup": [f"nft 'table inet mark_ {{ chain forward {{ type filter hook forward priority 0; {rules}; }}; }}'"]}
     if made["stateful"]:
         made |= {"setup": made["setup"] + CONNTRACK, "transfer": {"export": "conntrack -L -o save", "import": "conntrack -R /dev/stdin"}}
-    elif dice.random() < 0.3:
+    elif dice.random() < 0.5:
         made["when_down"] = "pass"
     return made
 
@@ -370,6 +370,20 @@ class Churn:
         in_host(edge, "ip", "link", "set", device, "up")
         return f"{device} of {edge}, {seconds} s" + "".join(f", and {each} is killed" for each in killed)
 
+    def leave_behind(self):
+        """an edge hears nothing from the store"""
+        edge, everywhere, instances = self.dice.choice(self.edges), self.edges, self.instances
+        others = {name: where for name, where in instances.items() if where != edge}
+        if not others:
+            return "not the only one with instances"
+        in_host(edge, "ip", "link", "set", "mgmt0", "down")
+        self.edges, self.instances = [each for each in everywhere if each != edge], dict(others)
+        steps = [self.dice.choice((self.break_instance, self.break_instance, self.move, self.replace, self.kill_with_instances)) for _ in range(2)]
+        done = [f"{step.__doc__}: {step()}" for step in steps]
+        self.edges, self.instances = everywhere, {name: where for name, where in instances.items() if name not in others} | self.instances
+        in_host(edge, "ip", "link", "set", "mgmt0", "up")
+        return f"{edge}, while {', and '.join(done)}"
+
     def break_instance(self):
         """an instance stops forwarding"""
         name = self.any_instance()
@@ -514,7 +528,7 @@ def scenario(report, directory, seed, rounds):
                                       churn.cut, churn.break_instance, churn.move, churn.move, churn.replace, churn.change, churn.upgrade,
                                       churn.drain_store, churn.kill_with_instances, churn.roam, churn.roam, churn.roam, churn.wait,
                                       churn.kill_cold, churn.kill_cold, churn.wipe_store, churn.kill_stores, churn.change_second, churn.change_second,
-                                      churn.change_class))
+                                      churn.change_class, churn.leave_behind, churn.leave_behind))
             what += f"{'; ' if what else ''}{step.__doc__}: {step()}"
             chains |= churn.marks()
     what = "at the end"

@@ -162,6 +162,7 @@ def run(report, directory):
             glocal("actors", "kill", f"edge/{name}/switch", "--node", name)
             eventually(lambda: not status_by_node()[name]["ready"], f"the agent of {name} waits for the store")
             report.check(fetches(), f"the connection outlives the agent of {name}", "while that is cut off from the store")
+            report.check(glocal("vnf", "instances", check=False).returncode == 0, "commands go to a node that is not", "glocal vnf instances")
             pid = status_by_node()[name]["pid"]
             in_host(name, "kill", "-KILL", pid)
             eventually(lambda: status_by_node()[name].get("pid", pid) != pid, f"{name} is back", 60)
