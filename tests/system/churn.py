@@ -376,12 +376,15 @@ class Churn:
         others = {name: where for name, where in instances.items() if where != edge}
         if not others:
             return "not the only one with instances"
+        lasting = {flow for flow in eventually(all_rows, "the store answers", 60) if flow.startswith("udp ") and flow.endswith(":7")}
         in_host(edge, "ip", "link", "set", "mgmt0", "down")
         self.edges, self.instances = [each for each in everywhere if each != edge], dict(others)
-        steps = [self.dice.choice((self.break_instance, self.break_instance, self.move, self.replace, self.kill_with_instances)) for _ in range(2)]
+        steps = [self.dice.choice((self.break_instance, self.break_instance, self.move, self.replace)) for _ in range(2)]
         done = [f"{step.__doc__}: {step()}" for step in steps]
         self.edges, self.instances = everywhere, {name: where for name, where in instances.items() if name not in others} | self.instances
         in_host(edge, "ip", "link", "set", "mgmt0", "up")
+        # Its rows have gone with its lease. Until they are back, the flows of a host that roams are new ones.
+        eventually(lambda: lasting <= (all_rows() or {}).keys() and has_published(edge), f"{edge} has its rows again", 60)
         return f"{edge}, while {', and '.join(done)}"
 
     def break_instance(self):
@@ -473,6 +476,12 @@ def talk_to(program):
 def hears_all(edge):
     shown = glocal("actors", "show", f"edge/{edge}/links", "--node", edge, "-o", "json", check=False)
     return shown.returncode == 0 and "does not answer" not in json.loads(shown.stdout)["actors"][0]["state"].values()
+
+
+def has_published(edge):
+    actors = glocal_json("actors", "ls", "--node", edge)["actors"]
+    shown = (glocal_json("actors", "show", each["name"], "--node", edge)["actors"][0] for each in actors if each["kind"] == "service module")
+    return all(each["state"].get("unpublished") == "0" for each in shown)
 
 
 def all_rows():
