@@ -9,6 +9,8 @@
 #include <thread>
 #include <utility>
 
+#include <sys/socket.h>
+
 namespace glocal::store {
 
 using clock = std::chrono::steady_clock;
@@ -21,6 +23,14 @@ constexpr auto pause = 50ms;
 constexpr long max_connections_per_endpoint = 16;
 /// Lines of a stream: the change of one register is some 500 bytes, of a store's entry up to 350 KiB.
 constexpr std::size_t max_line_bytes = std::size_t{4} << 20;
+
+/// Else the kernel goes on sending a call that was given up, for a minute and more: a write would arrive when the link
+/// is back, after its row was written again and erased.
+int discard_at_close(void*, curl_socket_t socket, curlsocktype) {
+  const linger at_once{1, 0};
+  (void)::setsockopt(socket, SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once);
+  return CURL_SOCKOPT_OK;
+}
 
 } // namespace
 
@@ -183,6 +193,7 @@ private:
     ::curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
     ::curl_easy_setopt(easy, CURLOPT_NOPROXY, "*");
     ::curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
+    ::curl_easy_setopt(easy, CURLOPT_SOCKOPTFUNCTION, &discard_at_close);
     ::curl_easy_setopt(easy, CURLOPT_HTTPHEADER, headers_);
     ::curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE, static_cast<long>(at->body.size()));
     ::curl_easy_setopt(easy, CURLOPT_POSTFIELDS, at->body.c_str());
