@@ -1,6 +1,6 @@
 #pragma once
 // What keeps a veth end's frames as they are on a wire: no 64 KB super-frames, no checksums left for a device to fill
-// in, no VLAN tag beside the frame. A data plane that takes frames from one wants it at both ends.
+// in, no VLAN tag beside the frame. An edge makes up for the rest, but only of plain TCP and UDP.
 
 #include <string>
 #include <vector>

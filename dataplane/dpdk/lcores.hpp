@@ -1,5 +1,5 @@
 #pragma once
-// The threads of one edge, an edge_switch over DPDK ports on each, and the southbound border to program them as one.
+// The threads of one edge, an edge_switch over its ports on each, and the southbound border to program them as one.
 //
 // The loop of each: commands; rx burst → process → tx burst, for each queue; then time. When nothing happened it blocks
 // in epoll on the ports' descriptors, an eventfd for commands and other lcores, and the switch's next deadline, so an

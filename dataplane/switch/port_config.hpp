@@ -24,7 +24,7 @@ inline constexpr std::uint32_t max_tenant = 0xff'ffff;
 /// IEEE 802.1Q table 9-2: 0 and 4095 are reserved.
 inline constexpr std::uint16_t max_vlan = 4094;
 
-/// Devices that the ports of an edge are on: RTE_MAX_ETHPORTS, as DPDK is built by default.
+/// DPDK's devices of an edge, which packet sockets are not: RTE_MAX_ETHPORTS, as it is built by default.
 inline constexpr std::size_t max_devices = 32;
 
 /// "No port": the input of an overlay arrival, the target of an unresolved route.
