@@ -74,6 +74,7 @@ std::vector<runtime::child_spec> edge_children(edge_surroundings in) {
     settings.traces = here->traces;
     settings.accounts = here->accounts;
     settings.talkers = here->talkers;
+    settings.tags = here->tags;
     settings.trusted_rlocs = rlocs_of(here->config);
     return parent.spawn<actors::switch_agent>(settings, here->fast_path, here->client(), here->directory);
   });
@@ -125,6 +126,7 @@ std::vector<runtime::child_spec> edge_children(edge_surroundings in) {
     settings.first_port = here->ports.first_free;
     settings.detached_driver = here->detached_driver;
     settings.checks_functions = here->checks_functions;
+    settings.tags = here->tags;
     return parent.spawn<actors::vnf_host>(settings, here->driver, here->fast_path.statistics(), std::move(supervisor),
                                           here->client(), here->directory, here->hosted);
   });

@@ -37,6 +37,7 @@ struct edge_surroundings {
   std::shared_ptr<actors::talkers> talkers = std::make_shared<actors::talkers>();
   std::shared_ptr<actors::hosted_instances> hosted = std::make_shared<actors::hosted_instances>();
   std::shared_ptr<actors::left_rows> left_rows = std::make_shared<actors::left_rows>();
+  std::shared_ptr<actors::path_tags> tags = std::make_shared<actors::path_tags>();
   /// Off where nothing blocks and time is virtual.
   bool detached_driver = true;
   /// Off where functions and the other edges' switches are imagined.

@@ -5,11 +5,19 @@ using Cxx = import "/capnp/c++.capnp";
 using Model = import "model.capnp";
 $Cxx.namespace("glocal::schema");
 
+struct PathTag {
+  # The VLAN of a path at an instance that rewrites.
+  path @0 :UInt32;
+  vlan @1 :UInt16;
+}
+
 struct InstantiateRequest {
   instance @0 :Model.VnfInstance;
   vnfClass @1 :Model.VnfClass;
   state @2 :Data;
   # Given to the class's import command before the first packet; empty: none.
+  tags @3 :List(PathTag);
+  # As they were where the state was taken.
 }
 
 struct TerminateRequest {
@@ -36,4 +44,6 @@ struct LifecycleReply {
     # What the command of a StateRequest wrote.
     output @2 :Data;
   }
+  tags @3 :List(PathTag);
+  # With output: the function may keep its state by them.
 }

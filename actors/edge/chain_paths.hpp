@@ -87,6 +87,15 @@ public:
     ++chosen.taken->flows;
     return chosen;
   }
+  /// A flow joins the chain's path with the lowest id, as at every edge that asks so: the others lose their flows.
+  [[nodiscard]] std::optional<choice> take_first(const shared_chain& instances) {
+    const auto ways = by_chain_.find(instances);
+    if (ways == by_chain_.end())
+      return std::nullopt;
+    auto* first = *std::ranges::min_element(ways->second, {}, &path::id);
+    ++first->flows;
+    return choice{first->id, false, first};
+  }
   [[nodiscard]] bool contains(const shared_chain& instances) const { return by_chain_.contains(instances); }
   [[nodiscard]] bool contains(model::path_id id) const { return chain_of(id) != nullptr; }
   /// nullptr when the path is not published.

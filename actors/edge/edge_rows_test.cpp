@@ -165,7 +165,10 @@ TEST_CASE("a module erases the rows that the one before it has left, and none of
   };
   const auto before = row().value().version;
   w.tell(dataplane::flow_listed{0, w.end.forward, w.end.path});
-  w.pass(20s);
+  for (int told = 0; told < 20; ++told) { // as of flows that a reply brings back
+    w.pass(1s);
+    w.tell(dataplane::flow_listed{0, w.end.forward, w.end.path});
+  }
   CHECK_FALSE(w.published(second));
   CHECK(row().value().version == before);
 }

@@ -43,8 +43,8 @@ bool arm_ports::admit(model::path_id path) {
   std::bitset<dataplane::max_path_vlan + 1> taken;
   for (const auto& [id, tag] : tags)
     taken.set(tag);
-  for (std::uint16_t tag = 1; tag <= dataplane::max_path_vlan; ++tag)
-    if (!taken.test(tag)) {
+  for (std::uint32_t tried = 0; tried < max_path_vlan; ++tried)
+    if (const auto tag = static_cast<std::uint16_t>((path / 2 + tried) % max_path_vlan + 1); !taken.test(tag)) {
       tags.emplace(path, tag);
       return true;
     }

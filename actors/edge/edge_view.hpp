@@ -56,9 +56,10 @@ struct arm_ports {
   std::uint32_t generation = 0;
   /// It rewrites: `tags` says which VLAN each path has at its arms.
   bool rewrites = false;
-  std::map<model::path_id, std::uint16_t> tags{};
+  model::tags_by_path tags{};
 
-  /// Gives `path` a tag, if it needs one and has none. False when all are taken.
+  /// Gives `path` a tag, if it needs one and has none. False when all are taken. Its id says which is tried first: so
+  /// one that has just become free is seldom next, and the two edges of an instance that moves mostly agree.
   [[nodiscard]] bool admit(model::path_id path);
 };
 

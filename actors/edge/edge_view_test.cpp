@@ -120,12 +120,12 @@ TEST_CASE("each path crosses a function that rewrites with a tag of its own, whi
   const auto program = compile_path(first, instances, local, "dc1");
   REQUIRE(program);
   CHECK(program->tenant == 7);
-  CHECK(program->hops == std::vector{dataplane::path_hop{true, 4, 5, {}, 1}});
-  CHECK(compile_path(second, instances, local, "dc1")->hops[0].vlan == 2);
+  CHECK(program->hops == std::vector{dataplane::path_hop{true, 4, 5, {}, 9}});
+  CHECK(compile_path(second, instances, local, "dc1")->hops[0].vlan == 10);
   for (model::path_id id = 0x14; arms.tags.size() < dataplane::max_path_vlan; id += 2)
     REQUIRE(arms.admit(id));
   CHECK_FALSE(arms.admit(0x1000));
   arms.tags.erase(first.id);
   CHECK(arms.admit(0x1000));
-  CHECK(arms.tags.at(0x1000) == 1);
+  CHECK(arms.tags.at(0x1000) == 9);
 }

@@ -163,6 +163,7 @@ struct world {
     agent.trusted_rlocs = {rloc_of_dc};
     agent.traces = traces;
     agent.accounts = accounts;
+    agent.tags = tags;
     agent.paths_kept = 2;
     agent.most_paths = most_paths;
     dataplane::port_config attachment;
@@ -258,6 +259,7 @@ struct world {
   recorded_switch fast_path;
   std::shared_ptr<trace_book> traces = std::make_shared<trace_book>();
   std::shared_ptr<path_accounts> accounts = std::make_shared<path_accounts>();
+  std::shared_ptr<path_tags> tags = std::make_shared<path_tags>();
   model::service web{"web", 0, 100, {}, {"firewall"}, policy::kind::least_loaded, model::fallback::drop};
   caf::actor e1_client, supervisor;
   dataplane::hold_id last_hold = 0;

@@ -143,9 +143,10 @@ void service_module::take(const model::class_digest& digest, store::revision ver
 void service_module::follow_class(const watch_event& event) {
   if (event.what != watch_event::kind::put)
     return;
-  if (const auto vnf_class = model::decode<model::vnf_class>(event.entry.value))
+  if (const auto vnf_class = model::decode<model::vnf_class>(event.entry.value)) {
     chooser_.when_down(vnf_class->name, vnf_class->when_down);
-  else
+    follow_rewriting(*vnf_class);
+  } else
     note_error("a malformed class under " + event.entry.key);
 }
 
@@ -192,6 +193,7 @@ void service_module::decide(const packet_in_batch& batch) {
       answers.refusals.push_back(refusal(packet, drop_reason::decision_refused));
       continue;
     }
+    fit_to_tags(*chain, packet, why);
     if (packet.trace != 0)
       note_choice(packet, *chain, why);
     proposed_flow flow{packet, hashes_[i], std::move(*chain)};
@@ -199,11 +201,9 @@ void service_module::decide(const packet_in_batch& batch) {
       decide_provisionally(flow, answers);
       continue;
     }
-    if (const auto path = paths_.take(flow.chain)) { // until the answer says whether it does
+    if (const auto path = take_path(flow.chain)) { // until the answer says whether it does
       flow.path = path->id;
       flow.taken = path->taken;
-      if (path->wants_another)
-        split(flow.chain);
       proposals.push_back(std::move(flow));
       continue;
     }
@@ -283,6 +283,8 @@ void service_module::split(const std::vector<std::string>& chain) {
 
 void service_module::path_is_known(const std::vector<std::string>& chain, model::path_id id) {
   paths_.put(id, chain);
+  if (counts_crossings_) // before the watch tells
+    crossings_.put(id, chain);
   growing_.erase(chain);
   if (auto waiting = awaiting_path_.extract(chain)) {
     for (auto& flow : waiting.mapped()) {

@@ -20,6 +20,7 @@
 #include "actors/edge/flow_memory.hpp"
 #include "actors/edge/left_rows.hpp"
 #include "actors/edge/messages.hpp"
+#include "actors/edge/path_crossings.hpp"
 #include "actors/model/codec.hpp"
 #include "actors/store/actor_store.hpp"
 #include "base/histogram.hpp"
@@ -142,10 +143,20 @@ private:
   void answer(program_flows answers);
   [[nodiscard]] bool ready() const;
 
+  // service_module_chains.cpp: when the chain that was chosen can't have a path.
+  using chain_list = std::vector<const std::vector<std::string>*>;
+  [[nodiscard]] chain_list published_chains() const;
+  [[nodiscard]] const std::vector<std::string>* nearest_chain(const chain_list& among,
+                                                              const std::vector<std::string>& wanted,
+                                                              const dataplane::packet_in& packet) const;
+  void follow_rewriting(const model::vnf_class& vnf_class);
+  [[nodiscard]] std::size_t crowding_of(const std::vector<std::string>& chain) const;
+  [[nodiscard]] std::optional<chain_paths::choice> take_path(const shared_chain& chain);
+  void fit_to_tags(shared_chain& chain, const dataplane::packet_in& packet, chain_chooser::explanation& why) const;
+
   // service_module_provisional.cpp: flows that are programmed and not published.
   [[nodiscard]] bool decides_alone() const noexcept;
   void decide_provisionally(const proposed_flow& flow, program_flows& answers);
-  [[nodiscard]] const std::vector<std::string>* usable_chain(const proposed_flow& flow) const;
   void publish_again();
   void ask_for_flows();
   void take_over(const flows_listed& listed);
@@ -177,6 +188,10 @@ private:
   chain_chooser chooser_;
   /// Of this service, as published.
   chain_paths paths_;
+  /// The places in the chain of classes that rewrite; and of all services, counted from when there first is one.
+  std::vector<std::size_t> rewriting_;
+  path_crossings crossings_;
+  bool counts_crossings_ = false;
   /// Chains that are getting one path more.
   std::set<std::vector<std::string>> growing_;
   /// Paths that ended with flows on them, to be put back when the store answers.
@@ -195,8 +210,8 @@ private:
   /// Per class of the chain, as last seen.
   std::map<std::string, known_digest> digests_;
   bool paths_live_ = false;
-  /// The switch was asked for its flows, or has told of some, since the last look at left rows.
-  bool is_taking_over_ = false;
+  /// Flows that the switch has told of since the last look at left rows; a whole list if it was asked for them.
+  std::size_t listed_lately_ = 0;
   /// Remembered flows to be published, in this order; those that have ended meanwhile, too.
   std::deque<connection_key> unpublished_;
   /// How many more are on their way to the store.

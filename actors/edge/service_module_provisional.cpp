@@ -7,12 +7,10 @@
 
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
-#include "base/hash.hpp"
 #include "base/log.hpp"
 #include "dataplane/wire/drop_reason.hpp"
 #include "runtime/atoms.hpp"
 
-#include <algorithm>
 #include <utility>
 
 namespace glocal::actors {
@@ -22,8 +20,10 @@ namespace {
 constexpr std::chrono::milliseconds retry_pause{500};
 /// Flows under way to the store at once: a few of the client's batches to each slot.
 constexpr std::size_t publication_window = 1024;
-/// When the switch has told of no flow for so long, it has told of all. If not, the row of a later one is put back.
+/// When the switch has told of fewer flows in so long, it has told of all: of some it tells all the time, as they roam
+/// or come back. If not, the row of a later one is put back.
 constexpr std::chrono::seconds listing_silence{5};
+constexpr std::size_t least_list = 5000;
 /// Between two parts of the left rows, for new flows.
 constexpr std::chrono::milliseconds left_rows_pause{10};
 
@@ -43,7 +43,7 @@ void service_module::decide_provisionally(const proposed_flow& flow, program_flo
   const bool has_path = paths_.contains(flow.chain);
   if (!has_path)
     chooser_.forget(flow.chain);
-  const auto* chain = has_path ? &flow.chain.instances() : usable_chain(flow);
+  const auto* chain = has_path ? &flow.chain.instances() : nearest_chain(published_chains(), flow.chain, flow.packet);
   const auto path = chain == nullptr ? model::path_id{0} : paths_.choose(*chain)->id;
   const model::flow_record record{settings_.service.name, settings_.edge, path, flow.packet.tuple, flow.packet.tenant};
   auto* remembered = chain == nullptr ? nullptr : remember(record, 0);
@@ -60,32 +60,6 @@ void service_module::decide_provisionally(const proposed_flow& flow, program_flo
   await_publication(*remembered);
 }
 
-/// A chain with a published path, through the same classes as the one that was chosen, of which all instances are still
-/// candidates: the same for the same flow.
-const std::vector<std::string>* service_module::usable_chain(const proposed_flow& flow) const {
-  const auto& classes = settings_.service.chain;
-  const auto is_candidate = [&](const std::string& instance, const std::string& vnf_class) {
-    const auto known = digests_.find(vnf_class);
-    return known != digests_.end() &&
-           std::ranges::find(known->second.candidates, instance) != known->second.candidates.end();
-  };
-  std::vector<const std::vector<std::string>*> usable;
-  const auto& wanted = flow.chain.instances();
-  for (const auto& [shared, paths] : paths_.all()) {
-    const auto& chain = shared.instances();
-    bool is_usable = chain.size() == classes.size();
-    for (std::size_t i = 0; is_usable && i < chain.size(); ++i)
-      is_usable = wanted[i] == model::not_crossed ? chain[i] == model::not_crossed : is_candidate(chain[i], classes[i]);
-    if (is_usable)
-      usable.push_back(&chain);
-  }
-  std::ranges::sort(
-      usable, {}, [](const auto* chain) -> const auto& { return *chain; });
-  return usable.empty() ? nullptr
-                        : usable[hash_text(model::keys::flow(flow.packet.tenant, flow.packet.tuple), settings_.seed) %
-                                 usable.size()];
-}
-
 /// The edge's lease ran out and took all its flows from the store.
 void service_module::publish_again() {
   flows_.for_each([this](remembered_flow& flow) {
@@ -96,7 +70,7 @@ void service_module::publish_again() {
 }
 
 void service_module::ask_for_flows() {
-  is_taking_over_ = true;
+  listed_lately_ = least_list;
   if (const auto agent = directory_->find(edge_names::switch_agent(settings_.edge)); agent && paths_live_)
     send(agent, which_flows{});
 }
@@ -104,8 +78,8 @@ void service_module::ask_for_flows() {
 /// Else their rows would end with a lease that nobody renews, while they go on; or stay when they have ended.
 void service_module::take_over(const flows_listed& listed) {
   program_flows answers;
+  listed_lately_ += listed.items.size();
   for (const auto& flow : listed.items) {
-    is_taking_over_ |= !flow.has_roamed_here; // of those it may tell all the time
     auto* taken = flows_.find({flow.tenant, flow.forward});
     if (taken != nullptr && !flow.has_roamed_here)
       continue;
@@ -134,7 +108,7 @@ void service_module::on_exit() {
 }
 
 void service_module::erase_left_rows() {
-  if (std::exchange(is_taking_over_, false)) {
+  if (std::exchange(listed_lately_, 0) >= least_list) {
     delayed_send(this, listing_silence, left_rows_due{});
     return;
   }

@@ -118,11 +118,12 @@ caf::result<foretold_decision> service_module::foretell(const dataplane::packet_
     // On a copy: neither the count of choices nor the next draw is touched.
     auto chooser = chooser_;
     chain_chooser::explanation why;
-    const auto chain = chooser.choose(packet.tenant, packet.tuple, clock().now().time_since_epoch(), &why);
+    auto chain = chooser.choose(packet.tenant, packet.tuple, clock().now().time_since_epoch(), &why);
     if (!chain) {
       decision.entries.push_back(foretold(entry(packet.trace, "no_candidate", {{"class", chain.error().vnf_class}})));
       return decision;
     }
+    fit_to_tags(*chain, packet, why);
     auto decided = foretold(entry(packet.trace, "decided",
                                   {{"chain", joined(*chain)},
                                    {"policy", std::string{policy::name(settings_.service.policy.kind)}},

@@ -369,8 +369,7 @@ caf::result<void> switch_agent::open(const open_instance& instance) {
     names_.ports[port.id] = port.name;
   }
   auto& arms = local_[instance.instance];
-  if (arms.in != instance.in.id)
-    arms.tags.clear();
+  arms.tags = settings_.tags->of(instance.instance);
   arms.in = instance.in.id;
   arms.out = instance.out.id;
   arms.generation = instance.generation;

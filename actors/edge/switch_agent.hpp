@@ -16,6 +16,7 @@
 #include "actors/edge/flow_eraser.hpp"
 #include "actors/edge/messages.hpp"
 #include "actors/edge/path_accounts.hpp"
+#include "actors/edge/path_tags.hpp"
 #include "actors/edge/talkers.hpp"
 #include "actors/edge/trace_steps.hpp"
 #include "actors/store/actor_store.hpp"
@@ -63,6 +64,7 @@ struct switch_agent_settings {
   /// Outlives the agent: a restarted one goes on counting where this one did.
   std::shared_ptr<path_accounts> accounts = std::make_shared<path_accounts>();
   std::shared_ptr<actors::talkers> talkers = std::make_shared<actors::talkers>();
+  std::shared_ptr<path_tags> tags = std::make_shared<path_tags>();
 };
 
 /// A trace that nobody has read for so long is ended: its reader was killed.
@@ -117,7 +119,9 @@ private:
   // Paths: from an id to a program in the switch.
   [[nodiscard]] path_wait* wait_for_path(model::path_id id);
   void install(const dataplane::install_flow& order);
+  [[nodiscard]] bool give_tag(model::path_id id, const std::string& instance, arm_ports& arms);
   [[nodiscard]] bool make_room(const arm_ports& arms);
+  void take_tags(model::path_id id, const std::vector<std::string>& but_at = {});
   void unprogram(model::path_id id, const dataplane::counters& counted, bool unless_used = false);
   [[nodiscard]] bool is_idle(model::path_id id, const dataplane::counters& counted) const;
   void forget_idle_paths();

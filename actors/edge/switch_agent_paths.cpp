@@ -135,14 +135,40 @@ void switch_agent::give_up(model::path_id id, drop_reason reason) {
   }
 }
 
-/// Forgets a path that has a VLAN at these arms and no flows: its next packet programs it again.
+bool switch_agent::give_tag(model::path_id id, const std::string& instance, arm_ports& arms) {
+  if (!arms.rewrites || arms.tags.contains(id))
+    return true;
+  if (!arms.admit(id) && !(make_room(arms) && arms.admit(id))) {
+    note_error(instance + " has no VLAN left for path " + model::keys::path(id) + ": " +
+               std::to_string(arms.tags.size()) + " paths cross it");
+    return false;
+  }
+  settings_.tags->keep(instance, arms.tags);
+  return true;
+}
+
+/// Forgets a path that has a VLAN at these arms and no flows: its next packet programs it again. A path that is not
+/// programmed has its VLAN from before a restart or a move, and may have silent flows: it is the last to lose it.
 bool switch_agent::make_room(const arm_ports& arms) {
   const auto& counted = southbound_.statistics();
-  const auto idle = std::ranges::find_if(arms.tags, [&](const auto& tag) { return is_idle(tag.first, counted); });
-  if (idle == arms.tags.end())
-    return false;
-  unprogram(idle->first, counted);
-  return true;
+  std::optional<model::path_id> spare;
+  for (const auto& [id, tag] : arms.tags)
+    if (programmed_.contains(id) ? is_idle(id, counted) : paths_live_ && !paths_.contains(id)) {
+      spare = id;
+      break;
+    } else if (!programmed_.contains(id) && !awaited_.contains(id))
+      spare = id;
+  if (spare)
+    unprogram(*spare, counted);
+  return spare.has_value();
+}
+
+void switch_agent::take_tags(model::path_id id, const std::vector<std::string>& but_at) {
+  for (auto& [name, arms] : local_)
+    if (arms.tags.contains(id) && std::ranges::find(but_at, name) == but_at.end()) {
+      arms.tags.erase(id);
+      settings_.tags->keep(name, arms.tags);
+    }
 }
 
 /// No flow of its own or of others is on it here. False when it is counted with others, and nobody knows.
@@ -232,27 +258,21 @@ void switch_agent::look_for_idle_paths() {
 /// @param counted as of now: to add it up for each path would take many lcores' agent a while.
 void switch_agent::unprogram(model::path_id id, const counters& counted, bool unless_used) {
   submit(remove_path{id, unless_used});
-  for (auto& [name, arms] : local_)
-    arms.tags.erase(id);
+  take_tags(id);
   if (is_idle(id, counted))
     settings_.accounts->release(id, counted);
   programmed_.erase(id);
 }
 
 bool switch_agent::program(const model::service_path& path) {
-  const auto known = programmed_.find(path.id);
-  for (auto& [name, arms] : local_)
-    if (std::find(path.instances.begin(), path.instances.end(), name) == path.instances.end())
-      arms.tags.erase(path.id);
-    else if (!arms.admit(path.id) && !(make_room(arms) && arms.admit(path.id))) {
-      note_error(name + " has no VLAN left for path " + model::keys::path(path.id) + ": " +
-                 std::to_string(arms.tags.size()) + " paths cross it");
+  for (const auto& name : path.instances)
+    if (const auto arms = local_.find(name); arms != local_.end() && !give_tag(path.id, name, arms->second))
       return false;
-    }
   auto compiled = compile_path(path, instances_, local_, settings_.node);
   if (!compiled)
     return false;
-  if (known != programmed_.end() && known->second.order.path == *compiled)
+  take_tags(path.id, path.instances);
+  if (const auto known = programmed_.find(path.id); known != programmed_.end() && known->second.order.path == *compiled)
     return true;
   const set_path order{std::move(*compiled), settings_.accounts->of(path)};
   programmed_.insert_or_assign(path.id, programmed_path{order});

@@ -63,7 +63,7 @@ namespace glocal::actors {
 caf::behavior driver_runner::make_behavior() {
   return {
       [this](const driver_start& order) {
-        const auto& [instance, vnf_class, state] = order.wanted;
+        const auto& [instance, vnf_class, state, tags] = order.wanted;
         auto started = driver_->start(instance, vnf_class);
         if (!started)
           return driver_answer{{}, started.error()};
@@ -168,6 +168,7 @@ void vnf_host::instantiate(const model::instantiate_request& wanted, reply_promi
             if (!answer.failure.empty())
               return fail(wanted.instance.name, answer.failure, promise);
             answer.started.in.is_new_function = true;
+            settings_.tags->keep(wanted.instance.name, wanted.tags);
             open_arms(wanted.instance.name, std::move(answer.started), promise);
           },
           [this, wanted, promise](const caf::error& error) mutable {
@@ -245,11 +246,12 @@ void vnf_host::stop_watching(const std::string& name) {
 void vnf_host::run_inside(const model::state_request& order, reply_promise promise) {
   request(driver_actor_, instantiate_timeout, driver_run{order})
       .then(
-          [promise](driver_answer& answer) mutable {
+          [this, name = order.instance, promise](driver_answer& answer) mutable {
             if (answer.failure.empty() && answer.output.size() > max_state_bytes)
               answer.failure = "more than " + std::to_string(max_state_bytes) + " bytes of state";
-            promise.deliver(answer.failure.empty() ? reply_message({std::nullopt, {}, std::move(answer.output)})
-                                                   : reply_message({std::nullopt, answer.failure}));
+            promise.deliver(answer.failure.empty()
+                                ? reply_message({std::nullopt, {}, std::move(answer.output), settings_.tags->of(name)})
+                                : reply_message({std::nullopt, answer.failure}));
           },
           [promise](const caf::error& error) mutable {
             promise.deliver(reply_message({std::nullopt, "driver: " + runtime::describe(error)}));
@@ -315,6 +317,7 @@ void vnf_host::end(const std::string& name, reply_promise promise) {
               promise.deliver(reply_message({std::nullopt, answer.failure}));
               return;
             }
+            settings_.tags->keep(name, {});
             auto ended = hosted_.extract(name);
             model::vnf_instance instance;
             if (ended)

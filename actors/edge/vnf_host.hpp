@@ -8,6 +8,7 @@
 // has one; its ports go, and the answer comes, when nothing has passed them for `quiet_time`.
 
 #include "actors/edge/messages.hpp"
+#include "actors/edge/path_tags.hpp"
 #include "actors/edge/vnf_driver.hpp"
 #include "actors/edge/vnf_monitor.hpp"
 #include "actors/model/codec.hpp"
@@ -50,6 +51,8 @@ struct vnf_host_settings {
   bool detached_driver = true;
   /// Off where functions are imagined: then only the driver says whether they are there.
   bool checks_functions = true;
+  /// The switch agent's.
+  std::shared_ptr<path_tags> tags = std::make_shared<path_tags>();
 };
 
 /// An instance that is here or about to be, and its arms in the switch.

@@ -49,6 +49,11 @@ struct step {
   bool operator==(const step&) const = default;
 };
 
+/// It is stopped when nothing crosses it any more.
+[[nodiscard]] inline bool is_leaving(const model::vnf_instance& row) noexcept {
+  return row.phase == model::instance_phase::replacing || row.phase == model::instance_phase::ending;
+}
+
 /// What instances of a class are made of: driver, setup, command and ports. Never 0.
 [[nodiscard]] std::uint64_t recipe_of(const model::vnf_class& vnf_class);
 

@@ -268,7 +268,11 @@ void mano_actor::look() {
   if (clock().now() - scaled_at_ < scaling_period)
     return;
   scaled_at_ = clock().now();
-  collector_.look(scaled_at_, paths_);
+  std::set<std::string> rewriting;
+  for (const auto& [name, known] : instances_)
+    if (const auto* of = find_class(known.row.vnf_class); of != nullptr && of->rewrites)
+      rewriting.insert(name);
+  collector_.look(scaled_at_, paths_, rewriting);
   for (const auto& [name, vnf_class] : classes_)
     if (vnf_class.scale)
       scale(vnf_class);
@@ -320,7 +324,9 @@ void mano_actor::write_seed(std::size_t from, store::batch rows) {
 
 runtime::state_entries mano_actor::state_summary() const {
   const auto running = std::count_if(instances_.begin(), instances_.end(), [](const auto& entry) {
-    return entry.second.row.phase != instance_phase::starting && entry.second.is_confirmed;
+    const auto& row = entry.second.row;
+    // One that is leaving is not asked about, and stays for as long as its flows do.
+    return row.phase != instance_phase::starting && (entry.second.is_confirmed || mano::is_leaving(row));
   });
   const bool is_active = election_.is_held();
   const bool ready = is_active ? is_seeded_ && static_cast<std::size_t>(running) == instances_.size()

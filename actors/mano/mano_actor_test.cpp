@@ -121,6 +121,21 @@ TEST_CASE("an instance of a stateful class is drained when its last flow has end
   CHECK(world.instance("fw-1").phase == model::instance_phase::drained);
 }
 
+TEST_CASE("a MANO that takes over is ready while an instance waits for its last flow to end") {
+  mano_world world;
+  const auto a = world.add_mano("a", two_firewalls());
+  world.pass(4s);
+  const auto b = world.add_mano("b", two_firewalls());
+  world.edges.at("dc1").fast_path.counters->ports[9].flows_now.set(1);
+  world.pass(2s);
+  world.edit("fw-1", [](auto& row) { row.phase = model::instance_phase::ending; });
+  caf::anon_send_exit(a, caf::exit_reason::kill);
+  world.pass(10s);
+  REQUIRE(world.said(b, "is_active") == "true");
+  REQUIRE(world.instance("fw-1").phase == model::instance_phase::ending);
+  CHECK(world.said(b, "ready") == "true");
+}
+
 TEST_CASE("an instance moves with its state; its old place sends on and ends when it is quiet") {
   mano_world world;
   auto settings = two_firewalls();
@@ -199,6 +214,21 @@ TEST_CASE("of many paths those that no flow is on are ended after a second look"
   CHECK(world.path(20) == names{"fw-2"});
   CHECK(world.path(30) == names{"fw-1"});
   CHECK(world.path(40).empty());
+}
+
+TEST_CASE("paths that no flow is on do not keep the VLANs of a crowded function that rewrites") {
+  mano_world world;
+  auto settings = two_firewalls();
+  settings.paths.pause = 10s;
+  settings.classes[0].rewrites = GENERATE(false, true);
+  (void)world.add_mano("a", settings);
+  world.pass(5s);
+  world.put_path(1000, {"fw-2"});
+  for (model::path_id id = 2; id <= dataplane::max_path_vlan; id += 2)
+    world.put_path(id, {"fw-1"});
+  world.pass(15s);
+  CHECK(world.path(2).empty() == settings.classes[0].rewrites);
+  CHECK(world.path(1000) == names{"fw-2"});
 }
 
 TEST_CASE("a class is scaled out when its edges ask for it, and in after it") {

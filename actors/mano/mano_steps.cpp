@@ -27,9 +27,8 @@ void mano_actor::advance(known_instance& instance) {
       known != nullptr && !known->unwell_since && clock().now() - instance.changed_at >= healed_after)
     instance.heals = 0;
   const auto* vnf_class = find_class(instance.row.vnf_class);
-  const bool is_leaving =
-      instance.row.phase == instance_phase::replacing || instance.row.phase == instance_phase::ending;
-  if (!instance.is_confirmed && instance.row.phase != instance_phase::starting && !is_leaving && vnf_class != nullptr) {
+  if (!instance.is_confirmed && instance.row.phase != instance_phase::starting && !mano::is_leaving(instance.row) &&
+      vnf_class != nullptr) {
     instance.is_busy = true;
     return start_at(instance.row.node, instance.row, {},
                     [this, name = instance.row.name](const model::lifecycle_reply& reply) {
@@ -86,8 +85,8 @@ void mano_actor::move(const known_instance& instance, const mano::step& step) {
   const auto version = instance.version;
   const auto* vnf_class = find_class(instance.row.vnf_class);
   const auto transfer = vnf_class == nullptr ? model::state_transfer{} : vnf_class->transfer;
-  const auto start = [this, name, from, version, transfer, next = *step.then](const std::string& state) {
-    start_at(next.node, next, state, [=, this](const model::lifecycle_reply& reply) {
+  const auto start = [this, name, from, version, transfer, next = *step.then](const model::lifecycle_reply& taken) {
+    start_at(next.node, next, taken, [=, this](const model::lifecycle_reply& reply) {
       if (!reply.done)
         return settle(name, "at " + next.node + ": " + reply.failure);
       auto row = next;
@@ -110,7 +109,7 @@ void mano_actor::move(const known_instance& instance, const mano::step& step) {
     return start({});
   ask(from, mano_kind::run_command, model::encode(model::state_request{name, transfer.take, {}}),
       [this, name, start](const model::lifecycle_reply& taken) {
-        taken.output ? start(*taken.output) : settle(name, "its state can't be taken: " + taken.failure);
+        taken.output ? start(taken) : settle(name, "its state can't be taken: " + taken.failure);
       });
 }
 
@@ -128,12 +127,13 @@ void mano_actor::carry_state(const std::string& name, const std::string& from, c
       });
 }
 
-void mano_actor::start_at(const std::string& node, const model::vnf_instance& instance, std::string state,
-                          done_callback done) {
+void mano_actor::start_at(const std::string& node, const model::vnf_instance& instance,
+                          const model::lifecycle_reply& taken, done_callback done) {
   const auto* vnf_class = find_class(instance.vnf_class);
   if (vnf_class == nullptr)
     return done({std::nullopt, "class " + instance.vnf_class + " is not in the catalogue"});
-  ask(node, mano_kind::instantiate, model::encode(model::instantiate_request{instance, *vnf_class, std::move(state)}),
+  ask(node, mano_kind::instantiate,
+      model::encode(model::instantiate_request{instance, *vnf_class, taken.output.value_or(""), taken.tags}),
       std::move(done));
 }
 

@@ -1,5 +1,6 @@
 #include "actors/mano/path_collector.hpp"
 
+#include "actors/edge/path_crossings.hpp"
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
 
@@ -8,14 +9,24 @@
 
 namespace glocal::actors {
 
-void path_collector::look(time_point now, const published_paths& paths) {
-  if (is_reading_ || now < next_ || paths.size() <= settings_.paths_kept)
+void path_collector::look(time_point now, const published_paths& paths, const std::set<std::string>& rewriting) {
+  if (is_reading_ || now < next_)
+    return;
+  std::map<std::string_view, std::size_t> across;
+  for (const auto& [key, path] : paths)
+    for (const auto& name : path.instances)
+      if (rewriting.contains(name))
+        ++across[name];
+  std::erase_if(across, [](const auto& each) { return each.second < path_crossings::many; });
+  known_.clear();
+  for (const auto& [key, path] : paths)
+    if (paths.size() > settings_.paths_kept ||
+        std::ranges::any_of(path.instances, [&](const auto& name) { return across.contains(name); }))
+      known_.emplace_hint(known_.end(), key, path.version);
+  if (known_.empty())
     return;
   next_ = now + settings_.pause;
   is_reading_ = true;
-  known_.clear();
-  for (const auto& [key, path] : paths)
-    known_.emplace_hint(known_.end(), key, path.version);
   used_.clear();
   read_on({});
 }

@@ -2,9 +2,9 @@
 // Ends paths that no flow is on any more. Chains are chosen among thousands, and each that was ever taken has its row
 // in `paths`, which every edge reads and re-steers for as long as it is there.
 //
-// A row goes when there are many of them, and two complete reads of `flows` with a pause between them found nobody on
-// it. An edge that puts a flow on it just then puts the row back (service_module), and its switch keeps the path
-// meanwhile (switch_agent).
+// A row goes when there are many of them, in all or across an instance that rewrites, and two complete reads of `flows`
+// with a pause between them found nobody on it. An edge that puts a flow on it just then puts the row back
+// (service_module), and its switch keeps the path meanwhile (switch_agent).
 //
 // Threading: part of an actor, whose handler() runs the callbacks. Cost: a read of table `flows`, a page after the
 // other.
@@ -15,6 +15,7 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <unordered_set>
 #include <vector>
@@ -41,7 +42,8 @@ public:
   path_collector(actor_store& store, path_collector_settings settings) : store_{store}, settings_{settings} {}
 
   /// Begins to read the flows when it is time. Call it now and then.
-  void look(time_point now, const published_paths& paths);
+  /// @param rewriting the instances that have a VLAN for each path.
+  void look(time_point now, const published_paths& paths, const std::set<std::string>& rewriting);
   [[nodiscard]] std::uint64_t collected() const noexcept { return collected_; }
 
 private:

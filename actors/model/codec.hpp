@@ -51,6 +51,8 @@ struct instantiate_request {
   model::vnf_class vnf_class;
   /// For the class's `transfer.give`, before the first packet; empty: none.
   std::string state{};
+  /// As they were where the state was taken.
+  tags_by_path tags{};
 
   bool operator==(const instantiate_request&) const = default;
 };
@@ -75,6 +77,8 @@ struct lifecycle_reply {
   std::string failure;
   /// What the command of a state_request wrote.
   std::optional<std::string> output{};
+  /// With it: the function may keep its state by them.
+  tags_by_path tags{};
 
   bool operator==(const lifecycle_reply&) const = default;
 };

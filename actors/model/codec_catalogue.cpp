@@ -277,14 +277,30 @@ service read(schema::Service::Reader in) {
   return out;
 }
 
+void write(capnp::List<schema::PathTag>::Builder out, const tags_by_path& value) {
+  unsigned i = 0;
+  for (const auto& [path, vlan] : value) {
+    out[i].setPath(path);
+    out[i++].setVlan(vlan);
+  }
+}
+
+tags_by_path read(capnp::List<schema::PathTag>::Reader in) {
+  tags_by_path out;
+  for (const auto each : in)
+    out.emplace(each.getPath(), each.getVlan());
+  return out;
+}
+
 void write(schema::InstantiateRequest::Builder out, const instantiate_request& value) {
   write(out.initInstance(), value.instance);
   write(out.initVnfClass(), value.vnf_class);
   out.setState(data(value.state));
+  write(out.initTags(static_cast<unsigned>(value.tags.size())), value.tags);
 }
 
 instantiate_request read(schema::InstantiateRequest::Reader in) {
-  return {read(in.getInstance()), read(in.getVnfClass()), read(in.getState())};
+  return {read(in.getInstance()), read(in.getVnfClass()), read(in.getState()), read(in.getTags())};
 }
 
 void write(schema::TerminateRequest::Builder out, const terminate_request& value) {
@@ -310,9 +326,10 @@ state_request read(schema::StateRequest::Reader in) {
 void write(schema::LifecycleReply::Builder out, const lifecycle_reply& value) {
   if (value.done)
     write(out.initDone(), *value.done);
-  else if (value.output)
+  else if (value.output) {
     out.setOutput(data(*value.output));
-  else
+    write(out.initTags(static_cast<unsigned>(value.tags.size())), value.tags);
+  } else
     out.setFailed(text(value.failure));
 }
 
@@ -320,7 +337,7 @@ lifecycle_reply read(schema::LifecycleReply::Reader in) {
   if (in.isDone())
     return {read(in.getDone()), {}};
   if (in.isOutput())
-    return {std::nullopt, {}, read(in.getOutput())};
+    return {std::nullopt, {}, read(in.getOutput()), read(in.getTags())};
   return in.isFailed() ? lifecycle_reply{std::nullopt, read(in.getFailed())} : throw malformed{};
 }
 

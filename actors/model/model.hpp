@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -21,6 +22,8 @@ using tenant_id = std::uint32_t;
 /// 24-bit NSH service path identifier (RFC 8300 section 2.3). A path owns an even id; the odd one above it is its
 /// reverse direction, because both directions of a connection cross the same instances in opposite order.
 using path_id = std::uint32_t;
+/// The VLANs that paths have at the arms of one instance that rewrites.
+using tags_by_path = std::map<path_id, std::uint16_t>;
 
 /// What happens to a flow that cannot be decided because the store does not answer.
 enum class fallback : std::uint8_t { drop, pass };

@@ -149,6 +149,7 @@ struct daemon::parts {
   std::shared_ptr<actors::talkers> talkers = std::make_shared<actors::talkers>();
   std::shared_ptr<actors::hosted_instances> hosted = std::make_shared<actors::hosted_instances>();
   std::shared_ptr<actors::left_rows> left_rows = std::make_shared<actors::left_rows>();
+  std::shared_ptr<actors::path_tags> tags;
   std::shared_ptr<actors::slot_meters> meters;
   runtime::transport transport;
   std::shared_ptr<const store::hash_ring> ring;
@@ -233,7 +234,9 @@ expected<void, std::string> daemon::parts::start() {
     return unexpected{placed.error()};
   ring = std::move(*placed);
   if (is_edge()) {
-    drivers = std::make_shared<vnf_drivers>(config, options.run_dir / (self.name + ".vnfs"));
+    const auto records = options.run_dir / (self.name + ".vnfs");
+    drivers = std::make_shared<vnf_drivers>(config, records);
+    tags = std::make_shared<actors::path_tags>(records / "tags");
     if (auto taken = drivers->take_over(); !taken)
       return taken;
   }
@@ -535,7 +538,8 @@ std::vector<runtime::child_spec> daemon::parts::node_children() {
                                      .accounts = accounts,
                                      .talkers = talkers,
                                      .hosted = hosted,
-                                     .left_rows = left_rows});
+                                     .left_rows = left_rows,
+                                     .tags = tags});
       children.push_back(xtr_child());
       return parent.spawn<runtime::supervisor>("edge/" + self.name, runtime::supervisor_options{}, std::move(children),
                                                directory);

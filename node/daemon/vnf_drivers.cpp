@@ -89,7 +89,7 @@ std::optional<actors::surviving_vnf> vnf_drivers::survivor_in(const std::filesys
   const auto name = record.filename().string();
   if (!wanted || wanted->instance.name != name)
     return std::nullopt;
-  const auto& [instance, vnf_class, state] = *wanted;
+  const auto& [instance, vnf_class, state, tags] = *wanted;
   if (vnf_class.ports ? !adopt(name, *vnf_class.ports) : !alive(name))
     return std::nullopt;
   indices_[name] = index;

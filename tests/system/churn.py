@@ -17,6 +17,7 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts" / "demo.d"))
 
+from churn_programs import ASKER, CALLER, ECHO, TCP_ECHO, TRANSLATOR, XTR  # noqa: E402
 from lab import GLOCAL, Failure, await_edges, eventually, glocal, glocal_json, in_host, run_directory, run_scenario, start_in_host, status_by_node  # noqa: E402
 
 CLUSTER = "churn"
@@ -25,122 +26,18 @@ STORES = ("store1", "store2", "store3", "store4")
 HOMES = {"client": 1, "server": 2}  # the numbers of their networks
 SERVER = ("10.2.0.7", "2001:db8:2::7")
 IDLE_S = 20  # more than a round's outages
+# What a branch may ask of a flow, and to which of the server's addresses datagrams take it.
+BRANCHES = (({"protocol": "udp"}, SERVER), ({"protocol": "tcp"}, ()), ({"source": "10.1.0.0/25"}, SERVER[:1]),
+            ({"protocol": "udp", "destination": "2001:db8:2::/64", "destination_ports": [7]}, SERVER[1:]))
 
-# Each class of the kernel sets a bit of the DSCP, so a packet says which it has crossed.
-SOCKETS = """
-import contextlib, select, socket, sys
-def open_socket(address):
-    v6 = ":" in address
-    made = socket.socket(socket.AF_INET6 if v6 else socket.AF_INET, socket.SOCK_DGRAM)
-    made.setsockopt(*((socket.IPPROTO_IPV6, socket.IPV6_RECVTCLASS) if v6 else (socket.IPPROTO_IP, socket.IP_RECVTOS)), 1)
-    return made
-def receive(by):
-    data, about, _, sender = by.recvmsg(9000, 64)
-    return data, int.from_bytes(about[0][2], sys.byteorder) >> 2, sender
-"""
-# Answers with what the question has crossed.
-ECHO = SOCKETS + """
-ports = [open_socket(address) for address in sys.argv[1:]]
-for port, address in zip(ports, sys.argv[1:]):
-    port.bind((address, 7))
-print(flush=True)
-while True:
-    for port in select.select(ports, [], [])[0]:
-        data, crossed, sender = receive(port)
-        with contextlib.suppress(OSError):  # it is between two cables
-            port.sendto(bytes([crossed]) + data[1:], sender)
-"""
-# Asks on all of its flows all the time, short and in fragments. At a line "begin MARKS..." it begins flows that may have one of these, and says
-# which of all have not been answered since, once there are none or its patience ends; and which ever had other marks. After "cold" the old flows may have
-# them, too. And all the time it has flows of one packet, to port 9, until a line "end".
-ASKER = SOCKETS + """
-import json, time
-flows, silent, round_, has_ended = {}, None, 0, False
-while True:
-    due = time.monotonic() + 0.05
-    for address in [] if has_ended else sys.argv[1:]:
-        with open_socket(address) as passing, contextlib.suppress(OSError):
-            passing.sendto(b"", (address, 9))
-    for flow, (_, _, size, _) in flows.items():
-        try:
-            flow.send(bytes([0, round_]) + bytes(size))
-        except OSError:
-            pass
-    while ready := select.select([*flows, sys.stdin], [], [], max(0, due - time.monotonic()))[0]:
-        for flow in ready:
-            if flow is sys.stdin:
-                word, *chains = sys.stdin.buffer.raw.readline().split()
-                has_ended = word == b"end"
-                if b"cold" in chains:
-                    chains.remove(b"cold")
-                    for _, allowed, _, _ in flows.values():
-                        allowed.update(map(int, chains))
-                round_, deadline = round_ + 1, time.monotonic() + 30
-                for address, size in ((address, size) for address in sys.argv[1:] for size in (1, 3000)):
-                    made = open_socket(address)
-                    made.connect((address, 7))
-                    flows[made] = f"{address} from {made.getsockname()[1]}, {size} B, of round {round_}", set(map(int, chains)), size, set()
-                silent = set(flows)
-                continue
-            try:
-                data, back, _ = receive(flow)
-            except OSError:
-                continue
-            flows[flow][3].update((data[0], back))
-            if silent and data[1] == round_:
-                silent.discard(flow)
-    if silent is not None and (not silent or time.monotonic() > deadline):
-        wrong = [f"{name}: {crossed}, not {allowed}" for name, allowed, _, crossed in flows.values() if not crossed <= allowed]
-        print(json.dumps({"flows": len(flows), "silent": sorted(flows[flow][0] for flow in silent), "wrong": wrong}), flush=True)
-        silent = None
-"""
-TCP_ECHO = """
-import socket, socketserver
-class Echo(socketserver.BaseRequestHandler):
-    def handle(self):
-        try:
-            while data := self.request.recv(9000):
-                self.request.sendall(data)
-        except OSError:
-            pass
-class Server(socketserver.ThreadingTCPServer):
-    address_family = socket.AF_INET6
-server = Server(("::", 7), Echo)
-print(flush=True)
-server.serve_forever()
-"""
-# Talks on all of its connections all the time. At a line with a list of connections it gives these up and begins others, and says which have not been
-# answered since. They have the names of `glocal flow ls`.
-CALLER = """
-import json, socket, sys, threading, time
-answered = {}
-def talk(name, line):
-    try:
-        while wanted := answered.get(name):
-            line.sendall(bytes(3000))
-            if len(line.recv(3000, socket.MSG_WAITALL)) < 3000:
-                return
-            wanted.set()
-            time.sleep(0.05)
-    except OSError:
-        pass
-for order in sys.stdin:
-    answered = {name: threading.Event() for name in answered if name not in json.loads(order)}
-    for address in sys.argv[1:] * 2:
-        line = socket.create_connection((address, 7), 40)
-        line.settimeout(None)
-        name = "tcp " + " > ".join(f"[{host}]:{port}" if ":" in host else f"{host}:{port}" for host, port, *_ in (line.getsockname(), line.getpeername()))
-        answered[name] = threading.Event()
-        threading.Thread(target=talk, args=(name, line), daemon=True).start()
-    deadline = time.monotonic() + 60
-    print(json.dumps({name: event.wait(deadline - time.monotonic()) for name, event in answered.items()}), flush=True)
-"""
 # Lets no connection through that it has not seen begin. Its sequence numbers may be those of a moment ago, after a move.
 CONNTRACK = ["sysctl -qw net.netfilter.nf_conntrack_tcp_loose=0 net.netfilter.nf_conntrack_tcp_be_liberal=1",
              "nft 'table inet strict { chain forward { type filter hook forward priority -1; meta l4proto tcp ct state invalid drop; }; }'"]
 
 
-def vnf_class(number, dice):
+def vnf_class(number, dice, translator):
+    if dice.random() < 0.2:
+        return {"name": f"c{number}", "stateful": False, "driver": "process", "rewrites": True, "command": f"exec python3 {translator} {number}"}
     if number > 0 and dice.random() < 0.2:  # it leaves no mark
         return {"name": f"c{number}", "stateful": False, "driver": "memif", "setup": [f"{GLOCAL}-ddos-filter --rate 0"]}
     rules = "; ".join(f"{ip} dscp {before} {ip} dscp set {before | 1 << number} accept" for ip in ("ip", "ip6") for before in range(16))
@@ -153,9 +50,17 @@ def vnf_class(number, dice):
     return made
 
 
+def prefixes_of(host):
+    return [f"10.{HOMES[host]}.0.0/24", f"2001:db8:{HOMES[host]}::/64"]
+
+
 def attachment(number, host, tenant):
     return {"name": f"{host}s", "tenant": tenant, "gateway": [f"10.{number}.0.1/24", f"2001:db8:{number}::1/64"],
             "host": {"name": host, "addresses": [f"10.{number}.0.7/24", f"2001:db8:{number}::7/64"]}}
+
+
+def chain_text(service):
+    return " ".join(each if isinstance(each, str) else f"({each['classes'][0]} for {' '.join(map(str, each['when'][0].values()))})" for each in service["chain"])
 
 
 class Churn:
@@ -165,9 +70,12 @@ class Churn:
         self.dice = dice = random.Random(seed)
         self.directory = directory
         self.edges = [f"e{number}" for number in range(1, dice.choice((1, 2, 3, 3, 4, 4)) + 1)]
-        self.classes = [vnf_class(number, dice) for number in range(dice.randint(2, 4))]
+        (directory / "translator.py").write_text(TRANSLATOR)
+        self.classes = [vnf_class(number, dice, directory / "translator.py") for number in range(dice.randint(2, 4))]
         self.instances = {f"{each['name']}-{number}": dice.choice(self.edges) for each in self.classes for number in range(dice.randint(1, 2))}
-        self.made = 2
+        self.made = 10  # the MANO numbers its own from 1
+        self.scaled = set()  # the MANO's instances, with the edges they have been seen at
+        self.out = set()  # nodes that were out in this round
         self.forgetful = set()  # instances that may have lost their state, or their flows, in this round
         self.is_cold = False  # whether an edge that has decided flows has forgotten them, in this round
         tenant = self.tenant = dice.choice((0, 7))
@@ -177,28 +85,49 @@ class Churn:
         address, length = dice.choice((("172.{}.{}.{}", 30), ("fd00:{}:{}::{}", 64)))
         underlay = {"routers": ["core", "spare"], "links": [{"between": ["core", "spare"], "subnet": f"{address.format(17, 0, 0)}/{length}"}]}
         nodes, self.cafes = [], {}
+        self.in_site = dice.choice((None, None, None, *HOMES))  # the host that is behind a router of its own, and has no use for its cable
         for n, name in enumerate(self.edges, 1):
             first, second = ({"router": router, "rloc": f"{address.format(net, n, 2)}/{length}", "gateway": address.format(net, n, 1)}
                              for router, net in (("core", 16), ("spare", 17)))
             self.cafes[f"cafe{n}"] = 10 + n
-            roaming = [prefix.format(home) for home in HOMES.values() for prefix in ("10.{}.0.0/24", "2001:db8:{}::/64")]
+            roaming = [prefix for host in HOMES if host != self.in_site for prefix in prefixes_of(host)]
             nodes.append({"name": name, "roles": ["edge"], "control": f"10.255.0.{n}:7400", "lcores": dice.choice((1, 1, 2)),
                           "underlay": first | ({"also": [second]} if dice.random() < 0.25 else {}),
                           "attachments": [attachment(10 + n, f"cafe{n}", tenant) | {"roaming": roaming}]})
+        self.rlocs = {node["name"]: node["underlay"]["rloc"].partition("/")[0] for node in nodes} | {"site": address.format(17, 0, 1)}
         for host, number in HOMES.items():
-            dice.choice(nodes)["attachments"].append(attachment(number, host, tenant))
+            dice.choice(nodes)["attachments"].append(attachment(9 if host == self.in_site else number, host, tenant))
         self.edge_of = {each["host"]["name"]: node["name"] for node in nodes for each in node["attachments"]}
-        self.deciders = {self.edge_of["client"]}
-        self.places = {host: host for host in HOMES}  # whose cable each has
-        nodes += [{"name": name, "roles": ["store", "mano"], "control": f"10.255.0.{n}:7400"} for n, name in enumerate(STORES, 21)]
+        self.deciders = {self.edge_of[self.host_of_decider()]}
+        self.places = {host: host for host in HOMES if host != self.in_site}  # whose cable each has
+        nodes += [{"name": name, "roles": ["store", "mano", "lisp"], "control": f"10.255.0.{n}:7400"} for n, name in enumerate(STORES, 21)]
         store = dice.choice(({"slots": 8}, {"slots": 8, "register": {"etcd": "local"}}, {"backend": "etcd"}))
         self.has_own_store = "backend" not in store
         self.wipeable = STORES if "register" in store else STORES[1:]  # the first keeps the embedded register
         self.file = self.write("churn.yaml", {
             "cluster": CLUSTER, "management": "10.255.0.0/24", "underlay": underlay, "nodes": nodes,
+            "lisp": {"sites": [{"name": "site", "tenant": tenant, "prefixes": prefixes_of(self.in_site), "keys": [{"secret": "word"}]}] if self.in_site else []},
             "flow": {"exact_match": dice.choice(("all", "services")), "idle_timeout": f"{IDLE_S}s"},
             "store": {"lease_ttl": "3s"} | store, "vnf_classes": [each | {"tenants": [tenant]} for each in self.classes],
             "instances": [{"name": name, "class": name[:2], "node": edge} for name, edge in self.instances.items()], "services": [self.service]})
+
+    def host_of_decider(self):
+        """A site sends to the edge of the destination."""
+        return "server" if self.in_site == "client" else "client"
+
+    def start_site(self):
+        self.xtr = talk_to("core", XTR, self.rlocs["site"], str(self.tenant), self.in_site)
+        self.xtr.stdout.readline()
+        home = HOMES[self.in_site]
+        in_host(self.in_site, "sh", "-ec", f"ip link set eth0 down; ip link set site up; ip address add 10.{home}.0.7/32 dev site; "
+                f"ip address add 2001:db8:{home}::7/128 dev site nodad; ip route add default dev site; ip -6 route add default dev site")
+        for prefix in prefixes_of(self.in_site):
+            glocal("lisp", "map", prefix, self.rlocs["site"], "--iid", self.tenant)
+        self.tell_site()
+
+    def tell_site(self):
+        for place in self.places.values() if self.in_site else ():
+            print(self.rlocs[self.edge_of[place]], file=self.xtr.stdin, flush=True)
 
     def write(self, name, content):
         (self.directory / name).write_text(json.dumps(content, indent=1))
@@ -206,24 +135,41 @@ class Churn:
 
     def draw_chain(self, service):
         names = [each["name"] for each in self.classes]
-        service |= {"chain": self.dice.sample(names, self.dice.randint(1, len(names))), "policy": self.dice.choice(POLICIES),
-                    "affinity": self.dice.choice(("strict", "provisional"))}
+        chain = self.dice.sample(names, self.dice.randint(1, len(names)))
+        service |= {"chain": [name if self.dice.random() < 0.75 else {"when": [self.dice.choice(BRANCHES)[0]], "classes": [name]} for name in chain],
+                    "policy": self.dice.choice(POLICIES), "affinity": self.dice.choice(("strict", "provisional"))}
+
+    def classes_to(self, address):
+        """Those that datagrams cross."""
+        taken = [[when] for when, addresses in BRANCHES if address in addresses]
+        return [each if isinstance(each, str) else each["classes"][0] for each in self.service["chain"] if isinstance(each, str) or each["when"] in taken]
 
     def marks(self):
-        """All that a packet may have."""
-        marks = {0}
-        for name in filter(self.is_netns, self.service["chain"]):
-            marks = {mark | 1 << int(name[1]) for mark in marks} | (marks if "when_down" in self.classes[int(name[1])] else set())
-        return marks
+        """All that a datagram may have, with the address that it goes to."""
+        found = set()
+        for address in SERVER:
+            marks = {0}
+            for name in filter(self.is_netns, self.classes_to(address)):
+                marks = {mark | 1 << int(name[1]) for mark in marks} | (marks if "when_down" in self.class_of(name) else set())
+            found |= {(address, mark) for mark in marks}
+        return found
+
+    def class_of(self, name):
+        return self.classes[int(name[1])]
 
     def is_netns(self, name):
-        return "driver" not in self.classes[int(name[1])]
+        return self.class_of(name).get("driver") != "memif"
 
     def any_instance(self):
         return self.dice.choice(sorted(self.instances))
 
     def is_out(self, node):
-        self.forgetful |= {name for name, edge in self.instances.items() if edge == node and self.classes[int(name[1])]["stateful"]}
+        self.out.add(node)
+        self.forgetful |= {name for name, edge in self.instances.items() if edge == node and self.class_of(name)["stateful"]}
+
+    def all_forgetful(self):
+        eventually(self.list_instances, "the store answers", 60)
+        return self.forgetful | {name for name, edge in self.scaled if edge in self.out and self.class_of(name)["stateful"]}
 
     def signal(self, node, name):
         self.is_out(node)
@@ -281,16 +227,16 @@ class Churn:
 
     def await_instances(self):
         eventually(lambda: all(in_host(name, "ip", "link", "show", "in", check=False).returncode == 0 for name in filter(self.is_netns, self.instances))
-                   and all(each["phase"] == "running" for each in glocal_json("vnf", "instances")["instances"]), "all instances run", 60)
+                   and all(each["phase"] == "running" or each["made_for_scale"] for each in self.list_instances()), "all instances run", 60)
 
     def roam(self):
         """a host roams"""
-        host = self.dice.choice(sorted(HOMES))
+        host = self.dice.choice(sorted(self.places))
         old, new = self.places[host], self.dice.choice([each for each in (host, *self.cafes) if each not in self.places.values()] or [None])
         if new is None:
             return "nowhere"
         self.places[host] = new
-        if host == "client":
+        if host == self.host_of_decider():
             self.deciders.add(self.edge_of[new])
         home, there = HOMES[host], (HOMES | self.cafes)[new]
         # The cable is its own or a cafe's, which gets it back afterwards.
@@ -301,6 +247,7 @@ class Churn:
         in_host(host, "sh", "-ec", "; ".join(shell))
         for address, length in (f"10.{home}.0.7", 32), (f"2001:db8:{home}::7", 128):
             eventually(lambda: self.is_known_at(host, address, length, new), f"{address} is known at {new}", 30)
+        self.tell_site()
         return f"{host} to {new}"
 
     def is_known_at(self, host, address, length, place):
@@ -392,7 +339,7 @@ class Churn:
         name = self.any_instance()
         if not self.is_netns(name):
             return self.kill_function(name)
-        if self.classes[int(name[1])]["stateful"]:
+        if self.class_of(name)["stateful"]:
             self.forgetful.add(name)
         in_host(name, "ip", "link", "set", "out", "down")
         eventually(lambda: ",UP" in in_host(name, "ip", "link", "show", "out", check=False).stdout, f"{name} is made anew", 60)
@@ -429,7 +376,7 @@ class Churn:
         new = f"{old[:2]}-{self.made}"
         glocal("vnf", "start", new, "--class", old[:2], "--at", edge)
         self.instances[new] = edge
-        if self.classes[int(old[1])]["stateful"]:
+        if self.class_of(old)["stateful"]:
             return f"{new} at {edge}"
         glocal("vnf", "end", old)
         del self.instances[old]
@@ -442,7 +389,7 @@ class Churn:
     def apply(self, service):
         self.draw_chain(service)
         glocal("service", "apply", self.write("service.yaml", {"services": [service]}))
-        return " ".join(service["chain"])
+        return chain_text(service)
 
     def change_second(self):
         """a second service takes TCP"""
@@ -459,18 +406,41 @@ class Churn:
         if chosen["stateful"]:
             return "none"
         self.made += 1
-        chosen["setup"] = [f"{GLOCAL}-ddos-filter --rate 0 --sources {1024 + self.made}"] if "driver" in chosen else [*chosen["setup"], "true"]
-        glocal("service", "apply", self.write("class.yaml", {"vnf_classes": [chosen | {"tenants": [self.tenant]}]}))
+        if "command" in chosen:
+            chosen["command"] += " again"
+        else:
+            chosen["setup"] = [f"{GLOCAL}-ddos-filter --rate 0 --sources {1024 + self.made}"] if "driver" in chosen else [*chosen["setup"], "true"]
+        self.apply_class(chosen)
         members = [name for name in self.instances if name[:2] == chosen["name"]]
         eventually(lambda: len(members) == 1 or not any(each["outdated"] for each in glocal_json("vnf", "instances")["instances"] if each["name"] in members),
                    f"{members} are made anew", 90)
         self.await_instances()
         return chosen["name"]
 
+    def apply_class(self, chosen):
+        glocal("service", "apply", self.write("class.yaml", {"vnf_classes": [chosen | {"tenants": [self.tenant]}]}))
 
-def talk_to(program):
-    return subprocess.Popen([GLOCAL, "exec", "client", "--", "/usr/bin/python3", "-c", program, *SERVER], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                            text=True)
+    def scale(self):
+        """a class scales"""
+        chosen = self.dice.choice(self.classes)
+        named = sum(name[:2] == chosen["name"] for name in self.instances)
+        wanted = named + (0 if chosen.get("scale", {}).get("min", 0) > named else self.dice.randint(1, 2))
+        chosen["scale"] = {"min": wanted, "max": wanted}
+        self.apply_class(chosen)
+        # One that keeps state goes when its flows have ended, and these do not.
+        eventually(lambda: sum(each["class"] == chosen["name"] and each["phase"] == "running" for each in self.list_instances()) == wanted,
+                   f"{wanted} of {chosen['name']} run", 90)
+        return f"{chosen['name']} to {wanted}"
+
+    def list_instances(self):
+        listed = glocal_json("vnf", "instances")["instances"]
+        self.scaled |= {(each["name"], each["node"]) for each in listed if each["made_for_scale"]}
+        return listed
+
+
+def talk_to(host, program, *arguments, settings=()):
+    return subprocess.Popen([GLOCAL, "exec", host, "--", "env", *settings, "/usr/bin/python3", "-c", program, *arguments], stdin=subprocess.PIPE,
+                            stdout=subprocess.PIPE, text=True)
 
 
 def hears_all(edge):
@@ -503,24 +473,30 @@ def scenario(report, directory, seed, rounds):
     churn = Churn(seed, directory)
     glocal("up", churn.file)
     await_edges(churn.edges, "all")
-    for host in HOMES:
+    if churn.in_site:
+        churn.start_site()
+    for host in churn.places:
         if churn.dice.random() < 0.5:
             in_host(host, "ethtool", "-K", "eth0", "tx", "on", "sg", "on", "tso", "on")
     for program in ECHO, TCP_ECHO:
         start_in_host("server", "/usr/bin/python3", "-c", program, *SERVER).stdout.readline()
-    asker, caller = talk_to(ASKER), talk_to(CALLER)
-    what = f"{len(churn.edges)} edges, chain {' '.join(churn.service['chain'])}, {churn.instances}"
+    # Behind a function that rewrites, an edge learns of a flow only from its initiator's packets.
+    probes = ["PROBES=1"] if any("rewrites" in each for each in churn.classes) else []
+    asker, caller = talk_to("client", ASKER, *SERVER), talk_to("client", CALLER, *SERVER, settings=probes)
+    what = f"{len(churn.edges)} edges, {f'{churn.in_site} in a site, ' * bool(churn.in_site)}chain {chain_text(churn.service)}, {churn.instances}"
     chains = churn.marks()  # since the last look: a flow that begins just after a change may have the one from before
     rows, paths = {}, {}
     for left in range(rounds, -1, -1):
         began = time.monotonic()
         # Until then a path that is just beginning may yet be led past an edge that is back.
         eventually(lambda: all(map(hears_all, churn.edges)), f"{what}: all edges answer", 30)
-        print("begin" if left else "end", *chains, *["cold"] * churn.is_cold, file=asker.stdin, flush=True)
+        marks = {address: [mark for to, mark in chains if to == address] for address in SERVER}
+        print(json.dumps({"end": not left, "cold": churn.is_cold, "marks": marks}), file=asker.stdin, flush=True)
         seen = json.loads(asker.stdout.readline())
         if seen["silent"] or seen["wrong"]:
             fail(json.dumps(seen))
-        print(json.dumps([flow for flow, path in rows.items() if churn.is_cold or churn.forgetful & set(paths[path])]), file=caller.stdin, flush=True)
+        forgetful = churn.all_forgetful()
+        print(json.dumps([flow for flow, path in rows.items() if churn.is_cold or forgetful & set(paths[path])]), file=caller.stdin, flush=True)
         connections = json.loads(caller.stdout.readline() or fail("no connection can be made"))
         if broken := [f"{flow} on {rows.get(flow)} {paths.get(rows.get(flow))}" for flow, goes_on in connections.items() if not goes_on]:
             fail(f"broken: {broken}")
@@ -531,13 +507,14 @@ def scenario(report, directory, seed, rounds):
         report.check(True, what, f"{seen['flows']} flows and {len(connections)} connections after {time.monotonic() - began:.1f} s")
         what, chains = "", churn.marks()
         churn.forgetful.clear()
+        churn.out.clear()
         churn.is_cold = False
         for _ in range(churn.dice.choice((1, 1, 2, 3)) if left else 0):
             step = churn.dice.choice((churn.kill, churn.kill_cut_off, churn.kill_actor, churn.kill_actor, churn.kill_actor, churn.pause, churn.cut,
                                       churn.cut, churn.break_instance, churn.move, churn.move, churn.replace, churn.change, churn.upgrade,
                                       churn.drain_store, churn.kill_with_instances, churn.roam, churn.roam, churn.roam, churn.wait,
                                       churn.kill_cold, churn.kill_cold, churn.wipe_store, churn.kill_stores, churn.change_second, churn.change_second,
-                                      churn.change_class, churn.leave_behind, churn.leave_behind))
+                                      churn.change_class, churn.leave_behind, churn.leave_behind, churn.scale, churn.scale))
             what += f"{'; ' if what else ''}{step.__doc__}: {step()}"
             chains |= churn.marks()
     what = "at the end"

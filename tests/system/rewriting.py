@@ -1,27 +1,30 @@
 """A NAT stands between a firewall and an optimiser: it gives packets back with other addresses, and replies find their way through
-all three. All of it for a tenant of its own."""
+all three. All of it for a tenant of its own. What it makes of a connection depends on its path's VLAN, which stays the same whatever befalls
+the NAT's edge."""
 
+import json
 import pathlib
+import subprocess
 import sys
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts" / "demo.d"))
 
+from churn_programs import CALLER, TCP_ECHO  # noqa: E402
 from figure3 import CLUSTER, CONFIG, EDGES, GOOD, WebSites  # noqa: E402
-from lab import await_edges, edited, glocal, in_host, interface_counters, run_scenario  # noqa: E402
+from lab import GLOCAL, await_edges, edited, eventually, glocal, in_host, interface_counters, run_scenario, start_in_host, status_by_node  # noqa: E402
 from lifecycle import ARMS, dropped  # noqa: E402
 
 ROUNDS = 10
 CONNECTIONS = 12
 
 # Translates what has the tag of a path, and gives it back with that tag; the edge's checks have none. Each instance has a public address
-# of its own.
+# of its own for each tag.
 NAT = ARMS + r'''
 import os, struct
 
-PUBLIC = socket.inet_aton("198.51.100." + os.environ["GLOCAL_INSTANCE"].removeprefix("nat-"))
+PRIVATE, NUMBER = socket.inet_aton("10.1.0.7"), int(os.environ["GLOCAL_INSTANCE"].removeprefix("nat-"))
 SOURCE, DESTINATION, IP_SUM, TCP_SUM = 26, 30, 24, 50  # in a frame without options
 SOL_PACKET, PACKET_AUXDATA, TAGGED, EVERYTHING = 263, 8, 1 << 4, 3
-there, back = {}, {}
 for arm, name in zip(arms, ("in", "out")):
     arm.setsockopt(SOL_PACKET, PACKET_AUXDATA, 1)
     arm.bind((name, EVERYTHING))  # who asks for IP alone gets it without its tag
@@ -48,13 +51,11 @@ while True:
             continue
         frame, way = bytearray(frame), arms.index(ready)
         status, _, _, _, _, tag, _ = struct.unpack("IIIHHHH", about[0][2])
+        public = bytes([198, 18, NUMBER, tag & 0xff])
         if status & TAGGED and way == 0:
-            inside = bytes(frame[SOURCE:SOURCE + 4] + frame[34:36])
-            outside = there.setdefault(inside, PUBLIC + struct.pack("!H", 20000 + len(there)))
-            back[outside] = inside
-            change(frame, SOURCE, outside)
-        elif status & TAGGED:
-            change(frame, DESTINATION, back[bytes(frame[DESTINATION:DESTINATION + 4] + frame[36:38])])
+            change(frame, SOURCE, public + frame[34:36][::-1])
+        elif status & TAGGED and frame[DESTINATION:DESTINATION + 4] == public:
+            change(frame, DESTINATION, PRIVATE + frame[36:38][::-1])
         arms[1 - way].send(heads[1 - way] + (struct.pack("!HH", 0x8100, tag) if status & TAGGED else b"") + frame[12:])
 '''
 
@@ -63,18 +64,51 @@ def config(directory):
     """Figure 3 of tenant 7, with two NATs in the middle, one beside each of its neighbours."""
     program = directory / "nat.py"
     program.write_text(NAT)
-    nat = f"  - {{name: nat, driver: process, rewrites: true, tenants: [7], command: exec python3 {program}}}\n"
+    nat = f"  - {{name: nat, driver: process, rewrites: true, tenants: [7], command: exec python3 {program}, transfer: {{export: echo, import: cat}}}}\n"
     file = directory / "rewriting.yaml"
     file.write_text(edited(CONFIG.read_text(), [
         ("  - name: tcp-optimiser\n", nat + "  - name: tcp-optimiser\n    tenants: [7]\n"),
         ("  - name: firewall\n", "  - name: firewall\n    tenants: [7]\n"),
         ("instances:\n", "instances:\n  - {name: nat-1, class: nat, node: dc1}\n  - {name: nat-2, class: nat, node: dc2}\n"),
         ("chain: [firewall, tcp-optimiser]", "chain: [firewall, nat, tcp-optimiser]"),
+        ("destination_ports: 80", "destination_ports: [7, 80]"),
         ("    tenant: 0\n", "    tenant: 7\n"),
         ("      - name: subscribers\n", "      - name: subscribers\n        tenant: 7\n"),
         ("      - name: internet\n", "      - name: internet\n        tenant: 7\n"),
     ]))
     return file
+
+
+def nats_of(sites):
+    return {line.split()[0].rpartition(".")[0] for line in sites.requests_served()}
+
+
+def check_lasting_connections(report):
+    def kill_agents():
+        for edge in "dc1", "dc2":
+            glocal("actors", "kill", f"edge/{edge}/switch", "--node", edge)
+
+    def kill_edge():  # of both: else their flows would be led to the other
+        pid = status_by_node()["dc2"]["pid"]
+        in_host("dc2", "kill", "-KILL", pid)
+        eventually(lambda: (now := status_by_node()["dc2"]).get("ready") and now["pid"] != pid, "dc2 is back", 60)
+
+    def move():
+        glocal("vnf", "move", "nat-1", "--to", "dc2")
+
+    def answered():
+        print("[]", file=caller.stdin, flush=True)
+        return list(json.loads(caller.stdout.readline()).values())
+
+    start_in_host("web", "/usr/bin/python3", "-c", TCP_ECHO).stdout.readline()
+    with subprocess.Popen([GLOCAL, "exec", "subscriber", "--", "/usr/bin/python3", "-c", CALLER, *[GOOD] * 8], stdin=subprocess.PIPE,
+                          stdout=subprocess.PIPE, text=True) as caller:
+        answered()
+        for what, step in ("their switch agents are killed", kill_agents), ("a NAT moves", move), ("their edge is killed", kill_edge):
+            step()
+            going = answered()
+            report.check(all(going), f"connections through the NATs go on when {what}", f"{sum(going)} of {len(going)}")
+        caller.kill()
 
 
 def scenario(report, directory):
@@ -85,17 +119,18 @@ def scenario(report, directory):
     fetch = f"for i in $(seq {CONNECTIONS}); do curl --silent --max-time 5 http://{GOOD}/body.bin | sha256sum; done"
     for _ in range(ROUNDS):  # until both NATs take part
         in_host("subscriber", "sh", "-c", fetch, timeout=250)
-        if len({line.split()[0] for line in sites.requests_served()}) > 1:
+        if len(nats_of(sites)) > 1:
             break
     sums = in_host("subscriber", "sh", "-c", fetch, timeout=250).stdout.split()[::2]
     report.check(sums == [sites.sha256] * CONNECTIONS, "every page comes through whole", f"{sums.count(sites.sha256)} of {CONNECTIONS}")
-    clients = {line.split()[0] for line in sites.requests_served()}
-    report.check(clients == {"198.51.100.1", "198.51.100.2"}, "the server sees the addresses of both NATs, and no other", ", ".join(sorted(clients)))
+    clients = nats_of(sites)
+    report.check(clients == {"198.18.1", "198.18.2"}, "the server sees the addresses of both NATs, and no other", ", ".join(sorted(clients)))
     crossed = {name: interface_counters(name, "in")["rx_packets"] for name in ("fw-1", "fw-2", "opt-1", "opt-2")}
     report.check(min(crossed.values()) > 100, "the functions on both sides of them have their share",
                  ", ".join(f"{name} {count}" for name, count in crossed.items()))
     drops = dropped()
     report.check(not any(drops.values()), "no edge dropped a packet", str(drops))
+    check_lasting_connections(report)
 
 
 if __name__ == "__main__":

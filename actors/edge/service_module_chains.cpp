@@ -1,0 +1,118 @@
+// When the chain that was chosen can't have a path, a flow takes the nearest one that has: while the store does not
+// answer, and where a function that rewrites is crowded. That has a VLAN for each path, and flows on a path without
+// one are lost, so the paths of all services across it are counted (docs/descriptors.md, "Functions that rewrite").
+
+#include "actors/edge/service_module.hpp"
+
+#include "actors/edge/watched_value.hpp"
+#include "actors/model/keys.hpp"
+#include "base/hash.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace glocal::actors {
+
+service_module::chain_list service_module::published_chains() const {
+  chain_list out;
+  for (const auto& [chain, paths] : paths_.all())
+    if (chain.instances().size() == settings_.service.chain.size())
+      out.push_back(&chain.instances());
+  return out;
+}
+
+/// Of those through the same classes whose instances are all still candidates, one that has the most in common with
+/// `wanted`: the same for the same flow. nullptr when there is none.
+const std::vector<std::string>* service_module::nearest_chain(const chain_list& among,
+                                                              const std::vector<std::string>& wanted,
+                                                              const dataplane::packet_in& packet) const {
+  const auto is_candidate = [&](const std::string& instance, std::size_t place) {
+    const auto known = digests_.find(settings_.service.chain[place]);
+    return known != digests_.end() &&
+           std::ranges::find(known->second.candidates, instance) != known->second.candidates.end();
+  };
+  chain_list nearest;
+  std::size_t most = 0;
+  for (const auto* chain : among) {
+    std::size_t common = 0, place = 0;
+    for (; place < wanted.size(); ++place)
+      if ((*chain)[place] == wanted[place])
+        ++common;
+      else if (wanted[place] == model::not_crossed || !is_candidate((*chain)[place], place))
+        break;
+    if (place < wanted.size() || common < most)
+      continue;
+    if (std::exchange(most, common) < common)
+      nearest.clear();
+    nearest.push_back(chain);
+  }
+  std::ranges::sort(nearest, [](const auto* one, const auto* other) { return *one < *other; });
+  const auto lot = hash_text(model::keys::flow(packet.tenant, packet.tuple), settings_.seed);
+  return nearest.empty() ? nullptr : nearest[lot % nearest.size()];
+}
+
+void service_module::follow_rewriting(const model::vnf_class& vnf_class) {
+  const auto& classes = settings_.service.chain;
+  const auto place = static_cast<std::size_t>(std::ranges::find(classes, vnf_class.name) - classes.begin());
+  std::erase(rewriting_, place);
+  if (!vnf_class.rewrites || place == classes.size())
+    return;
+  rewriting_.push_back(place);
+  if (!std::exchange(counts_crossings_, true))
+    (void)store_.watch(store::table::paths, "", [this](const store::watch_event& event) {
+      const auto id = model::keys::parse_path(event.entry.key);
+      if (const auto path = value_of<model::service_path>(event); path && id)
+        crossings_.put(*id, path->instances);
+      else if (event.what == store::watch_event::kind::erase && id)
+        crossings_.erase(*id);
+    });
+}
+
+/// How many paths the fullest of the chain's instances that rewrite has, with those that this module is making.
+std::size_t service_module::crowding_of(const std::vector<std::string>& chain) const {
+  std::size_t most = 0;
+  for (const auto place : rewriting_) {
+    if (!model::is_instance(chain[place]))
+      continue;
+    auto paths = crossings_.of(chain[place]);
+    for (const auto& [awaited, flows] : awaiting_path_)
+      paths += awaited[place] == chain[place] ? 1 : 0;
+    for (const auto& grown : growing_)
+      paths += grown[place] == chain[place] ? 1 : 0;
+    most = std::max(most, paths);
+  }
+  return most;
+}
+
+/// A flow joins one of the chain's paths, if it has any. Those that failed instances have left to a crowded one dry up.
+std::optional<chain_paths::choice> service_module::take_path(const shared_chain& chain) {
+  const auto crowding = rewriting_.empty() ? 0 : crowding_of(chain);
+  const auto path = crowding > path_crossings::many ? paths_.take_first(chain) : paths_.take(chain);
+  if (path && path->wants_another && crowding < path_crossings::few)
+    split(chain);
+  return path;
+}
+
+/// Where there is no room for a path of the chain, the one most like it that has one, or is getting it, takes its
+/// place.
+void service_module::fit_to_tags(shared_chain& chain, const dataplane::packet_in& packet,
+                                 chain_chooser::explanation& why) const {
+  if (rewriting_.empty() || paths_.contains(chain) || awaiting_path_.contains(chain))
+    return;
+  const auto crowding = crowding_of(chain);
+  if (crowding < path_crossings::many)
+    return;
+  auto there = published_chains();
+  for (const auto& [awaited, flows] : awaiting_path_)
+    there.push_back(&awaited);
+  const auto& wanted = chain.instances();
+  for (std::size_t i = 0; i < wanted.size() && crowding < path_crossings::most; ++i)
+    if (std::ranges::none_of(there, [&](const auto* other) { return (*other)[i] == wanted[i]; }))
+      return;
+  if (const auto* nearest = nearest_chain(there, wanted, packet)) {
+    chain = *nearest;
+    why.reason += "; then the nearest chain with a path, as a function that rewrites has no VLAN to spare";
+  }
+}
+
+} // namespace glocal::actors
