@@ -178,7 +178,6 @@ TEST_CASE("a reply is looked up and never decided") {
     const auto installs = w.fast_path.all<dataplane::install_flow>();
     REQUIRE(installs.size() == 1);
     CHECK(to_string(installs[0].forward) == connection);
-    CHECK_FALSE(installs[0].owner);
   }
   SECTION("of nothing: dropped, because the firewall keeps state") {
     w.raise("tcp 203.0.113.9:80 > 10.1.0.7:4444", dataplane::packet_in_reason::reply_rule);

@@ -25,6 +25,22 @@ TEST_CASE("a killed service module comes back, and its flows are found in the st
   CHECK(w.fast_path.all<dataplane::install_flow>()[0].owner);
 }
 
+TEST_CASE("a flow that a former process decided is this one's when a reply asks for it") {
+  world w;
+  w.publish_service();
+  const auto tuple = w.raise(connection).tuple;
+  auto record = w.published(connection).value();
+  const auto key = model::keys::flow(0, tuple);
+  w.tell(dataplane::flow_removed{.forward = tuple, .cookie = 1, .path = record.path});
+  const bool is_ours = GENERATE(true, false);
+  record.initiator = is_ours ? "e1" : "e2";
+  w.put(store::table::flows, key, model::encode(record));
+  w.fast_path.orders.clear();
+  w.raise(to_string(tuple.reversed()), dataplane::packet_in_reason::reply_rule);
+  CHECK(w.fast_path.all<dataplane::install_flow>().at(0).owner == is_ours);
+  CHECK(w.execute(store::get_op{store::table::flows, key}).found->lease == (is_ours ? w.lease : 0));
+}
+
 TEST_CASE("a module takes over the flows of the one before it: their rows last as long as they do") {
   world w;
   w.publish_service();

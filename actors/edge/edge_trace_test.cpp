@@ -211,7 +211,7 @@ TEST_CASE("each way a traced packet can be answered is written down") {
     const auto seen = raised("tcp 203.0.113.9:80 > 10.1.0.7:51514", dataplane::packet_in_reason::reply_rule);
     REQUIRE(seen.size() == 2);
     CHECK(seen[0].starts_with("switch agent: looked_up in_store=true version="));
-    CHECK(seen[1].ends_with("owner=false"));
+    CHECK(seen[1].ends_with("owner=true"));
   }
   SECTION("a reply that is not") {
     CHECK(raised("tcp 203.0.113.9:80 > 10.1.0.7:4444", dataplane::packet_in_reason::reply_rule) ==

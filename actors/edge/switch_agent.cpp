@@ -267,6 +267,10 @@ void switch_agent::look_up_flows(std::vector<packet_in> packets) {
       order.forward = record->forward;
       order.path = record->path;
       order.hold = packet.hold;
+      // Forgotten in a cold start: its initiator's packets will find their entry, and not ask.
+      order.owner = record->initiator == settings_.node;
+      if (order.owner)
+        handle(std::array{event{flow_listed{order.tenant, order.forward, order.path}}});
       install(order);
     }
   });

@@ -390,11 +390,13 @@ void edge_switch::miss_on_path(arrival& in) noexcept {
   install_flow order{
       .tenant = in.where.tenant(), .forward = step.way == direction::forward ? tuple : tuple.reversed(), .path = path};
   plan(order.tenant, order.forward, found.program, plan_);
-  // A reply to a flow that began here and was forgotten, as in a cold start: no packet of it will ask again, and its
-  // row would have nobody. Those of visitors are told of by program().
-  const auto* initiator = plan_.routes[1];
-  order.owner = step.way == direction::reverse && initiator != nullptr && initiator->is_local() &&
-                initiator->stay == 0 && flows_.find_connection(order.tenant, order.forward, plan_.name) == none;
+  // A flow that was decided here and forgotten, as in a cold start: no packet of it will ask again, and its row would
+  // have nobody. Those of visitors are told of by program(). A host's own packet says nothing: it may be a rewritten
+  // one.
+  const auto* anchor = anchor_of(plan_.routes);
+  order.owner = (step.way == direction::reverse || anchor != plan_.routes[1]) && anchor != nullptr &&
+                anchor->is_local() && anchor->stay == 0 &&
+                flows_.find_connection(order.tenant, order.forward, plan_.name) == none;
   if (order.owner && !border_.emit(flow_listed{order.tenant, order.forward, path}))
     return drop(in.frame, drop_reason::packet_in_ring_full);
   const auto flow = install(order, slot, plan_, displaced);

@@ -156,7 +156,7 @@ bool edge_switch::program(std::uint32_t index, const flow_plan& planned, displac
   flow.path_generation = slot.generation;
   const auto former_ends = flow.ends;
   set_routes(flow, planned.routes);
-  if (stay_of(planned.routes[1]) != 0 && flow.ends != former_ends && !(is_entered && flows_.about(index).owner))
+  if (stay_of(planned.routes) != 0 && flow.ends != former_ends && !(is_entered && flows_.about(index).owner))
       [[unlikely]]
     tell_of_roamed_flow(index);
   const auto wanted = planned.program->entries();

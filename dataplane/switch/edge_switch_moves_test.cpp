@@ -112,6 +112,28 @@ TEST_CASE("of a flow whose initiator has roamed here the agent is told once a st
   CHECK(roamed(it) == std::vector{51514});
 }
 
+TEST_CASE("a site's flow is of the edge where its responder is") {
+  edge it;
+  const auto with_responder = [&](std::uint16_t stay) {
+    auto responder = local_route("10.1.0.7/32", host);
+    responder.stay = stay;
+    auto site = remote_route("203.0.113.0/24", "192.0.9.9");
+    site.behind = far_end::site;
+    it.order(set_mappings{eid_table::make({responder, site}).value()});
+  };
+  const auto arrive = [&] { it.receive(under, from_overlay(reply().build(), at_step(path, 254))); };
+  it.order(set_path{elsewhere()});
+  with_responder(0);
+  arrive(); // as after a cold start
+  const auto told = it.events();
+  REQUIRE(told.size() == 1);
+  CHECK_FALSE(std::get<flow_listed>(told[0]).has_roamed_here);
+  with_responder(1);
+  arrive();
+  arrive();
+  CHECK(roamed(it) == std::vector{80});
+}
+
 TEST_CASE("a flow that has roamed here while there was no room to tell is told at a later packet") {
   edge it{bench::small(), {.events = 4}};
   it.order(set_path{elsewhere()});

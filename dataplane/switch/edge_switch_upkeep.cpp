@@ -34,8 +34,8 @@ std::uint64_t edge_switch::upkeep_deadline() const noexcept {
 void edge_switch::list_some_flows() noexcept {
   for (auto left = looks_at_once; left > 0 && to_list_ > 0 && border_.has_room_to_spare(); --left) {
     const auto& identity = flows_.about(--to_list_);
-    const bool has_roamed_here = flows_[to_list_].what == flow::kind::on_path &&
-                                 stay_of(eids_->lookup(identity.tenant, identity.forward.source)) != 0;
+    const bool has_roamed_here =
+        flows_[to_list_].what == flow::kind::on_path && stay_of(routes_of(identity.tenant, identity.forward)) != 0;
     if (identity.owner || has_roamed_here)
       (void)border_.emit(flow_listed{identity.tenant, identity.forward, identity.path, has_roamed_here});
   }

@@ -49,12 +49,20 @@ struct alignas(64) flow {
 };
 static_assert(sizeof(flow) == 64);
 
-[[nodiscard]] inline std::uint32_t stay_of(const eid_route* route) noexcept {
-  return route != nullptr ? route->stay : 0;
+/// Of a flow's routes, to responder and initiator, that of the host whose edge has its row: the initiator; but a site
+/// has no edge, and sends to the responder's.
+[[nodiscard]] inline const eid_route* anchor_of(const std::array<const eid_route*, 2>& routes) noexcept {
+  return routes[1] != nullptr && routes[1]->is_site() ? routes[0] : routes[1];
+}
+
+/// Not 0 when that host has roamed here.
+[[nodiscard]] inline std::uint32_t stay_of(const std::array<const eid_route*, 2>& routes) noexcept {
+  const auto* anchor = anchor_of(routes);
+  return anchor != nullptr ? anchor->stay : 0;
 }
 
 /// What a flow's entries depend on, of its routes: at which port each end is, or behind what; and which
-/// stay of its initiator it is. Never `none`.
+/// stay it is. Never `none`.
 [[nodiscard]] inline std::uint32_t ends_of(const std::array<const eid_route*, 2>& routes) noexcept {
   const auto end_of = [](const eid_route* route) -> std::uint32_t {
     if (route != nullptr && route->is_local())
@@ -64,7 +72,7 @@ static_assert(sizeof(flow) == 64);
   };
   constexpr int end_bits = 9;
   static_assert(max_ports + 3 < 1 << end_bits && max_stay < 1 << (32 - 2 * end_bits));
-  return (stay_of(routes[1]) << end_bits | end_of(routes[0])) << end_bits | end_of(routes[1]);
+  return (stay_of(routes) << end_bits | end_of(routes[0])) << end_bits | end_of(routes[1]);
 }
 
 /// Whose share a flow is of (flow_shares.hpp).

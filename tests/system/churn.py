@@ -86,6 +86,9 @@ class Churn:
         underlay = {"routers": ["core", "spare"], "links": [{"between": ["core", "spare"], "subnet": f"{address.format(17, 0, 0)}/{length}"}]}
         nodes, self.cafes = [], {}
         self.in_site = dice.choice((None, None, None, *HOMES))  # the host that is behind a router of its own, and has no use for its cable
+        self.has_rewriting = any("rewrites" in each for each in self.classes)
+        if self.in_site == "server" and self.has_rewriting and len(self.edges) > 1:  # it would not know where to send its replies
+            self.in_site = "client"
         for n, name in enumerate(self.edges, 1):
             first, second = ({"router": router, "rloc": f"{address.format(net, n, 2)}/{length}", "gateway": address.format(net, n, 1)}
                              for router, net in (("core", 16), ("spare", 17)))
@@ -264,9 +267,10 @@ class Churn:
     def upgrade(self):
         """a node is upgraded"""
         node = self.dice.choice((*self.edges, *self.edges, *STORES))
-        before, began = status_by_node()[node]["uptime_s"], time.monotonic()
+        eventually(lambda: status_by_node()[node].get("uptime_s", 0) > 2, f"{node} can be told from its next self")
+        began = time.monotonic()
         self.signal(node, "USR2")
-        eventually(lambda: (now := status_by_node()[node]).get("ready") and now["uptime_s"] < min(before, time.monotonic() - began + 1), f"{node} is back", 60)
+        eventually(lambda: (now := status_by_node()[node]).get("ready") and now["uptime_s"] < time.monotonic() - began + 1, f"{node} is back", 60)
         return node
 
     def drain_store(self):
@@ -325,11 +329,13 @@ class Churn:
             return "not the only one with instances"
         lasting = {flow for flow in eventually(all_rows, "the store answers", 60) if flow.startswith("udp ") and flow.endswith(":7")}
         in_host(edge, "ip", "link", "set", "mgmt0", "down")
+        began = time.monotonic()
         self.edges, self.instances = [each for each in everywhere if each != edge], dict(others)
         steps = [self.dice.choice((self.break_instance, self.break_instance, self.move, self.replace)) for _ in range(2)]
         done = [f"{step.__doc__}: {step()}" for step in steps]
         self.edges, self.instances = everywhere, {name: where for name, where in instances.items() if name not in others} | self.instances
         in_host(edge, "ip", "link", "set", "mgmt0", "up")
+        self.is_cold |= time.monotonic() - began > IDLE_S * 0.75  # TCP's pauses may have outgrown it
         # Its rows have gone with its lease. Until they are back, the flows of a host that roams are new ones.
         eventually(lambda: lasting <= (all_rows() or {}).keys() and has_published(edge), f"{edge} has its rows again", 60)
         return f"{edge}, while {', and '.join(done)}"
@@ -481,7 +487,7 @@ def scenario(report, directory, seed, rounds):
     for program in ECHO, TCP_ECHO:
         start_in_host("server", "/usr/bin/python3", "-c", program, *SERVER).stdout.readline()
     # Behind a function that rewrites, an edge learns of a flow only from its initiator's packets.
-    probes = ["PROBES=1"] if any("rewrites" in each for each in churn.classes) else []
+    probes = ["PROBES=1"] if churn.has_rewriting else []
     asker, caller = talk_to("client", ASKER, *SERVER), talk_to("client", CALLER, *SERVER, settings=probes)
     what = f"{len(churn.edges)} edges, {f'{churn.in_site} in a site, ' * bool(churn.in_site)}chain {chain_text(churn.service)}, {churn.instances}"
     chains = churn.marks()  # since the last look: a flow that begins just after a change may have the one from before
