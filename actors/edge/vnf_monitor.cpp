@@ -96,6 +96,8 @@ void vnf_monitor::measure() {
   status_.packets = std::max(packets, status_.packets);
   status_.bytes = std::max(status_.bytes, without(carried_bytes(), bytes_before_));
   status_.flows = counters_.ports[settings_.out_arm].flows_now.value();
+  if (settings_.rewrites) // the switch has each as it goes in, and as it comes out
+    status_.flows = (status_.flows + 1) / 2;
   const auto usage = driver_->usage(status_.instance);
   const auto used = std::chrono::duration<double>(usage.cpu_time - std::exchange(usage_, usage).cpu_time).count();
   status_.cpu = std::max(0.0, used) / seconds;

@@ -31,7 +31,8 @@ private:
 
 struct port_counters {
   counter rx_packets, rx_bytes, tx_packets, tx_bytes;
-  /// Flows whose packets enter the switch by this port: on a VNF's `out` arm, those that cross the VNF.
+  /// Flows whose packets enter the switch by this port: on a VNF's `out` arm, those that cross the VNF; twice
+  /// where it rewrites them, as they were and as they are.
   counter flows_now;
 };
 

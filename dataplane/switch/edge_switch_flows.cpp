@@ -23,6 +23,15 @@ drop_reason unmatched(packet_in_reason asked) noexcept {
   return drop_reason::decision_refused;
 }
 
+/// By which its packets come in. Those that a function gives back with a tag are found by their place on the path.
+port_id port_of(const flow_entry& entry, const path_program& path) noexcept {
+  const auto [way, position] = entry.step;
+  if (!entry.where.is_path() || way != direction::forward || position == 0)
+    return entry.where.port();
+  const auto& left = path.hops[position - 1];
+  return left.vlan != 0 ? left.out_arm : no_port;
+}
+
 } // namespace
 
 // --- Flows ----------------------------------------------------------------------------------------------------------
@@ -176,7 +185,7 @@ bool edge_switch::program(std::uint32_t index, const flow_plan& planned, displac
         displaced.slots[displaced.count++] = flows_[other].hold;
       flows_.remove(other);
     }
-    if (!flows_.add_entry(index, where, step, planned.keys[i]))
+    if (!flows_.add_entry(index, where, step, planned.keys[i], port_of(wanted[i], slot.program)))
       return false;
   }
   return true;

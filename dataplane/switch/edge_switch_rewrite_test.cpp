@@ -52,6 +52,11 @@ TEST_CASE("a function may give packets back with other addresses, and replies fi
   it.receive(in_arm, reply().vlan(tag).build());
   CHECK(sent_with_tags(it) == flows{"0.0 80>51514"});
   CHECK(it.new_drops() == "none");
+
+  const auto& crossing = it.channel.statistics().ports[out_arm].flows_now;
+  CHECK(crossing.value() == 2);
+  it.advance(61s);
+  CHECK(crossing.value() == 0);
 }
 
 TEST_CASE("a tag that no path has says nothing, nor does that of a path that was steered elsewhere") {

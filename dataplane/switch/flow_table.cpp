@@ -111,11 +111,12 @@ bool flow_table::name_connection(std::uint32_t flow, std::uint32_t name) noexcep
   return identities_[flow].is_named = names_.insert(name, flow);
 }
 
-bool flow_table::add_entry(std::uint32_t flow, place where, path_step step, const match_table::prepared& key) noexcept {
+bool flow_table::add_entry(std::uint32_t flow, place where, path_step step, const match_table::prepared& key,
+                           port_id counted_at) noexcept {
   const auto index = places_.acquire();
   if (index == none)
     return false;
-  places_[index] = {where, step, first_place_[flow]};
+  places_[index] = {where, step, counted_at, first_place_[flow]};
   if (!entries_.insert(key, flow, std::bit_cast<std::uint16_t>(step))) {
     places_.release(index);
     return false;
@@ -123,8 +124,8 @@ bool flow_table::add_entry(std::uint32_t flow, place where, path_step step, cons
   note_change(key);
   first_place_[flow] = index;
   kept_entries_ += is_kept(flow) ? 1 : 0;
-  if (where.is_port())
-    counted_.ports[where.port()].flows_now.add();
+  if (counted_at != no_port)
+    counted_.ports[counted_at].flows_now.add();
   return true;
 }
 
@@ -137,8 +138,8 @@ bool flow_table::enters_by(std::uint32_t flow, const std::bitset<max_ports>& por
 
 void flow_table::erase_entry(std::uint32_t flow, std::uint32_t index) noexcept {
   const auto& gone = places_[index];
-  if (gone.where.is_port())
-    counted_.ports[gone.where.port()].flows_now.decrement();
+  if (gone.counted_at != no_port)
+    counted_.ports[gone.counted_at].flows_now.decrement();
   const auto key = key_of(flow, gone);
   entries_.erase(key);
   kept_entries_ -= is_kept(flow) ? 1 : 0;

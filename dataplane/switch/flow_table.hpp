@@ -142,11 +142,11 @@ public:
   [[nodiscard]] bool name_connection(std::uint32_t flow, std::uint32_t name) noexcept;
   /// Adds an entry for the tuple of `step.way`. False when full. REQUIRES: there is none for that key.
   [[nodiscard]] bool add_entry(std::uint32_t flow, place where, path_step step) noexcept {
-    return add_entry(flow, where, step, key_of(flow, {where, step}));
+    return add_entry(flow, where, step, key_of(flow, {where, step}), where.port());
   }
-  /// @param key what prepare() says of these.
-  [[nodiscard]] bool add_entry(std::uint32_t flow, place where, path_step step,
-                               const match_table::prepared& key) noexcept;
+  /// @param key what prepare() says of these. @param counted_at whose `flows_now` it is of, or `no_port`.
+  [[nodiscard]] bool add_entry(std::uint32_t flow, place where, path_step step, const match_table::prepared& key,
+                               port_id counted_at) noexcept;
   /// Removes the entries of `flow`; it keeps its name.
   void clear_entries(std::uint32_t flow) noexcept;
   /// Makes it a flow on the path that has this slot of the path table.
@@ -191,6 +191,7 @@ private:
   struct entry_place {
     place where;
     path_step step;
+    port_id counted_at = no_port;
     std::uint32_t next = none;
   };
 

@@ -230,7 +230,7 @@ class Churn:
 
     def await_instances(self):
         eventually(lambda: all(in_host(name, "ip", "link", "show", "in", check=False).returncode == 0 for name in filter(self.is_netns, self.instances))
-                   and all(each["phase"] == "running" or each["made_for_scale"] for each in self.list_instances()), "all instances run", 60)
+                   and all(each["phase"] == "running" for each in self.list_instances() if each["name"] in self.instances), "all instances run", 60)
 
     def roam(self):
         """a host roams"""
@@ -417,9 +417,12 @@ class Churn:
         else:
             chosen["setup"] = [f"{GLOCAL}-ddos-filter --rate 0 --sources {1024 + self.made}"] if "driver" in chosen else [*chosen["setup"], "true"]
         self.apply_class(chosen)
-        members = [name for name in self.instances if name[:2] == chosen["name"]]
-        eventually(lambda: len(members) == 1 or not any(each["outdated"] for each in glocal_json("vnf", "instances")["instances"] if each["name"] in members),
-                   f"{members} are made anew", 90)
+
+        def is_done():
+            members = [each for each in self.list_instances() if each["class"] == chosen["name"]]
+            return len(members) == 1 or not any(each["outdated"] for each in members)
+
+        eventually(is_done, f"those of {chosen['name']} are made anew", 90)
         self.await_instances()
         return chosen["name"]
 

@@ -11,7 +11,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts" /
 
 from churn_programs import CALLER, TCP_ECHO  # noqa: E402
 from figure3 import CLUSTER, CONFIG, EDGES, GOOD, WebSites  # noqa: E402
-from lab import GLOCAL, await_edges, edited, eventually, glocal, in_host, interface_counters, run_scenario, start_in_host, status_by_node  # noqa: E402
+from lab import GLOCAL, await_edges, edited, eventually, glocal, glocal_json, in_host, interface_counters, run_scenario, start_in_host, status_by_node  # noqa: E402
 from lifecycle import ARMS, dropped  # noqa: E402
 
 ROUNDS = 10
@@ -83,6 +83,10 @@ def nats_of(sites):
     return {line.split()[0].rpartition(".")[0] for line in sites.requests_served()}
 
 
+def flows_of_nats():
+    return sum(each.get("flows", 0) for each in glocal_json("vnf", "instances")["instances"] if each["class"] == "nat")
+
+
 def check_lasting_connections(report):
     def kill_agents():
         for edge in "dc1", "dc2":
@@ -104,6 +108,8 @@ def check_lasting_connections(report):
     with subprocess.Popen([GLOCAL, "exec", "subscriber", "--", "/usr/bin/python3", "-c", CALLER, *[GOOD] * 8], stdin=subprocess.PIPE,
                           stdout=subprocess.PIPE, text=True) as caller:
         answered()
+        eventually(lambda: flows_of_nats() == len(glocal_json("flow", "ls")["flows"]), "the NATs have as many flows as the store")
+        report.check(True, "the NATs say how many flows they have", flows_of_nats())
         for what, step in ("their switch agents are killed", kill_agents), ("a NAT moves", move), ("their edge is killed", kill_edge):
             step()
             going = answered()
