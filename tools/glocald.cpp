@@ -2,6 +2,7 @@
 
 #include "base/log.hpp"
 #include "base/memory.hpp"
+#include "dataplane/dpdk/socket_closer.hpp"
 #include "node/config.hpp"
 #include "node/daemon/daemon.hpp"
 #include "node/process.hpp"
@@ -11,12 +12,16 @@
 #include <CLI/CLI.hpp>
 
 #include <algorithm>
+#include <array>
 #include <cstdio>
 #include <cstring>
 #include <map>
 
 #include <pthread.h>
 #include <signal.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 namespace {
@@ -62,6 +67,28 @@ bool reserve_memory(const glocal::node::cluster_config& config, const std::strin
   return true;
 }
 
+/// A process that ends just after this one (socket_closer.hpp). It is nobody's child: after an upgrade none would wait
+/// for it. REQUIRES: there is no other thread.
+void start_socket_closer() {
+  std::array<int, 2> ends{};
+  if (::socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends.data()) != 0)
+    return;
+  const auto between = ::fork();
+  if (between == 0) {
+    if (::fork() == 0) {
+      ::prctl(PR_SET_NAME, "glocal-closer");
+      ::dup2(ends[1], STDIN_FILENO);
+      ::close_range(STDIN_FILENO + 1, ~0u, 0);
+      glocal::dataplane::run_socket_closer(STDIN_FILENO);
+    }
+    ::_exit(done);
+  }
+  if (between > 0)
+    ::waitpid(between, nullptr, 0);
+  ::close(ends[1]);
+  glocal::dataplane::use_socket_closer(ends[0]);
+}
+
 /// Whether the program that is in this one's place by now starts, and takes the cluster file as it is by now.
 bool may_upgrade(const arguments& given) {
   const auto tried = glocal::node::run_checked(
@@ -98,6 +125,8 @@ int run_node(const arguments& given) {
   if (given.only_checks)
     return done;
 
+  if (config->find_node(given.node)->has(glocal::node::role::edge))
+    start_socket_closer();
   glocal::start_logging(given.node, given.log_level, given.log_format);
   if (!reserve_memory(*config, given.node))
     return host_unfit;

@@ -8,6 +8,7 @@ silence on a flow that it has, and how many of its new flows get no answer withi
 crowd: thousands of hosts on one link, a sweep of its empty addresses, a subscriber's scan, flows that end while the store stands still.
 full: a table of --flows, while instances come and go, the service changes and the edge is killed.
 mapped: --eids are registered by LISP, subscribers roam here, EIDs move one by one, and the edge is killed.
+hosting: the edge has --instances, and is killed and upgraded.
 It fails when an event does not come to its end; never for a time."""
 
 import argparse
@@ -21,7 +22,7 @@ import time
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parents[1] / "scripts" / "demo.d"))
 
-from lab import GLOCAL, Failure, await_edges, edited, eventually, glocal, in_host, run_scenario, status_by_node  # noqa: E402
+from lab import GLOCAL, Failure, await_edges, edited, eventually, glocal, in_host, run_directory, run_scenario, status_by_node  # noqa: E402
 
 EDGES, STORES = ("access", "border"), ("store1", "store2", "store3")
 COLUMNS = "{event:<34}{seconds:>8}{longest_silence_ms:>12}{unanswered:>12} of {new_flows:<7}{outcome}"
@@ -201,13 +202,35 @@ class Cluster:
         eventually(lambda: access().get("flows_restored", 0) >= self.options.flows, "the flows are restored", self.options.patience)
         return self._await_taken_over()
 
+    def instances_start(self):
+        for number in range(self.options.instances):
+            glocal("vnf", "start", f"here-{number}", "--class", "pass", "--at", "access")
+        return f"{self.options.instances} at the witness's edge"
+
+    def _restart_with_instances(self, signal):
+        def opened():
+            return log.read_text().count("runs on ports")
+
+        log = pathlib.Path(run_directory(), "crowded", "access.log")
+        before, pid = opened(), status_by_node()["access"]["pid"]
+        in_host("web", "kill", f"-{signal}", pid)
+        eventually(lambda: opened() >= before + self.options.instances, "all instances have their ports", self.options.patience)
+        return "all instances have their ports"
+
+    def their_edge_is_killed(self):
+        return self._restart_with_instances("KILL")
+
+    def their_edge_is_upgraded(self):
+        return self._restart_with_instances("USR2")
+
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", choices=("crowd", "full", "mapped"))
+    parser.add_argument("--only", choices=("crowd", "full", "mapped", "hosting"))
     parser.add_argument("--flows", type=int, default=1_000_000, help="in the full table (%(default)s)")
     parser.add_argument("--eids", type=int, default=200_000, choices=range(1, 4_000_001), metavar="N", help="registered (%(default)s)")
     parser.add_argument("--subscribers", type=int, default=20_000, choices=range(1, 30_001), metavar="N", help="on one link (%(default)s)")
+    parser.add_argument("--instances", type=int, default=100, choices=range(1, 121), metavar="N", help="at one edge (%(default)s)")
     parser.add_argument("--rate", type=int, default=40_000, help="new flows a second that fill it (%(default)s)")
     parser.add_argument("--patience", type=int, default=120, help="seconds for an event to come to its end (%(default)s)")
     parser.add_argument("--json", action="store_true")
@@ -220,7 +243,8 @@ def main():
                  (Cluster.the_table_fills, Cluster.nothing, Cluster.an_instance_starts, Cluster.an_instance_ends,
                   Cluster.the_service_changes, Cluster.the_edge_is_killed)),
         "mapped": ({"capacity": 65536},
-                   (Cluster.eids_are_registered, Cluster.subscribers_roam_here, Cluster.eids_move_one_by_one, Cluster.the_edge_learns_them_again))}
+                   (Cluster.eids_are_registered, Cluster.subscribers_roam_here, Cluster.eids_move_one_by_one, Cluster.the_edge_learns_them_again)),
+        "hosting": ({"capacity": 65536}, (Cluster.instances_start, Cluster.their_edge_is_killed, Cluster.their_edge_is_upgraded))}
     rows, status = [], 0
     with contextlib.redirect_stdout(sys.stderr if options.json else sys.stdout):
         print(COLUMNS.format(event="event", seconds="seconds", longest_silence_ms="silence ms", unanswered="unanswered", new_flows="new", outcome=""))

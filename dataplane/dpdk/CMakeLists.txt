@@ -1,9 +1,10 @@
 glocal_library(glocal_dpdk
-  SOURCES eal.cpp lcore_loop.cpp lcores.cpp memif_guard.cpp packet_socket.cpp port.cpp rx_ledger.cpp two_armed.cpp
+  SOURCES eal.cpp lcore_loop.cpp lcores.cpp memif_guard.cpp packet_socket.cpp port.cpp rx_ledger.cpp socket_closer.cpp two_armed.cpp
   LINKS glocal_switch)
 # Private: its include paths and -march stay in this folder; the libraries are linked all the same.
 target_link_libraries(glocal_dpdk PRIVATE PkgConfig::DPDK)
 
+glocal_test(socket_closer_test SOURCES socket_closer_test.cpp LINKS glocal_dpdk)
 glocal_test(dpdk_netns_test
   SOURCES lcore_netns_test.cpp
   LINKS glocal_dpdk glocal_wire_testing

@@ -236,7 +236,7 @@ TEST_CASE("a frame that an interface refuses is counted, and those behind it are
   make_veth("edge10", "host10");
   const auto reason = GENERATE(drop_reason::mtu_exceeded, drop_reason::tx_full);
   shell(reason == drop_reason::mtu_exceeded ? "ip link set edge10 mtu 600" : "ip link set host10 mtu 600");
-  const auto edge = packet_socket::open("edge10", 64).value();
+  const auto edge = packet_socket::open("edge10").value();
   wire_end host{"host10"};
   const packet_buffer first{packet_builder{}.udp(1, 1).build()}, last{packet_builder{}.udp(3, 3).build()},
       too_long{packet_builder{}.udp(2, 2).payload(bytes(1000)).build()};
@@ -250,7 +250,7 @@ TEST_CASE("a frame that an interface refuses is counted, and those behind it are
 
 TEST_CASE("long frames are cut in their turn, count as one, and are counted when there is no room for them") {
   make_veth("edge11", "host11");
-  const auto edge = packet_socket::open("edge11", 64).value();
+  const auto edge = packet_socket::open("edge11").value();
   shell("ip link set edge11 down && ip link set edge11 up"); // leaves an error on the socket
   shell("ip neigh add 10.1.0.1 dev host11 lladdr 02:00:00:00:00:02");
   const descriptor host{socket(AF_INET, SOCK_DGRAM, 0)};
@@ -276,6 +276,8 @@ TEST_CASE("long frames are cut in their turn, count as one, and are counted when
     send(size);
   CHECK(payloads_of(4) == std::vector{1, 1000, 1000, 500, 2, 1000, 1000, 1000});
 
+  const int room = 100'000;
+  REQUIRE(setsockopt(edge->number(), SOL_SOCKET, SO_RCVBUF, &room, sizeof room) == 0);
   for (int i = 0; i < 20; ++i)
     send(50'000);
   const auto arrived = payloads_of(20).size();

@@ -7,7 +7,10 @@
 #include <algorithm>
 #include <array>
 #include <atomic>
+#include <deque>
 #include <fstream>
+#include <future>
+#include <mutex>
 #include <sstream>
 
 #include <arpa/inet.h>
@@ -24,8 +27,27 @@ namespace {
 
 /// The kernel's 76 bytes, and a tagged frame of max_port_mtu.
 constexpr std::size_t slot_bytes = 2048;
+constexpr unsigned ring_bytes = packet_socket::ring_frames * slot_bytes;
 constexpr std::size_t long_frame_bytes =
     sizeof(offload_request) + ethernet_header_bytes + vlan_tag_bytes + ipv6_header_bytes + 0xffff;
+
+using socket_or_error = expected<std::unique_ptr<packet_socket>, std::error_code>;
+
+std::mutex prepared_mutex;
+std::deque<std::future<socket_or_error>> prepared;
+
+std::future<socket_or_error> take_prepared() {
+  const std::scoped_lock lock{prepared_mutex};
+  if (prepared.empty())
+    return {};
+  auto first = std::move(prepared.front());
+  prepared.pop_front();
+  return first;
+}
+
+unexpected<std::error_code> last_error() noexcept {
+  return unexpected{std::error_code{errno, std::generic_category()}};
+}
 
 template <class Value>
 bool set_option(int socket, int level, int option, const Value& value) noexcept {
@@ -85,20 +107,49 @@ void count(counters& drops, drop_reason reason) noexcept {
 } // namespace
 
 // Of protocol 0, so that it hears nothing until it is bound.
-packet_socket::packet_socket(std::size_t frames)
-    : socket_{socket(AF_PACKET, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)}, frames_{frames},
+packet_socket::packet_socket()
+    : socket_{socket(AF_PACKET, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)},
       long_frame_{std::make_unique_for_overwrite<std::byte[]>(long_frame_bytes)} {}
 
 packet_socket::~packet_socket() {
   if (ring_ != nullptr)
-    munmap(ring_, frames_ * slot_bytes);
+    munmap(ring_, ring_bytes);
 }
 
-expected<std::unique_ptr<packet_socket>, std::error_code> packet_socket::open(const std::string& interface,
-                                                                              std::size_t frames) {
-  std::unique_ptr<packet_socket> made{new packet_socket{frames}};
-  if (made->number() < 0 || !made->attach(interface))
-    return unexpected{std::error_code{errno, std::generic_category()}};
+socket_or_error packet_socket::make() {
+  std::unique_ptr<packet_socket> made{new packet_socket};
+  const auto number = made->number();
+  const auto set = [&](int option, const auto& value) { return set_option(number, SOL_PACKET, option, value); };
+  const auto page = static_cast<unsigned>(getpagesize());
+  if (number < 0 || !set(PACKET_VERSION, int{TPACKET_V2}) || !set(PACKET_VNET_HDR, 1) || !set(PACKET_COPY_THRESH, 1) ||
+      !set(PACKET_QDISC_BYPASS, 1) || !set(PACKET_IGNORE_OUTGOING, 1) ||
+      !set(PACKET_RX_RING, tpacket_req{page, ring_bytes / page, slot_bytes, ring_frames}))
+    return last_error();
+  // Long frames wait beside the ring, and those that are sent count until a card is through with them. Without
+  // privileges net.core.rmem_max and wmem_max are the bounds.
+  for (const auto& [forced, modest] : {std::pair{SO_RCVBUFFORCE, SO_RCVBUF}, {SO_SNDBUFFORCE, SO_SNDBUF}})
+    if (!set_option(number, SOL_SOCKET, forced, ring_bytes))
+      (void)set_option(number, SOL_SOCKET, modest, ring_bytes);
+  auto* mapped = mmap(nullptr, ring_bytes, PROT_READ | PROT_WRITE, MAP_SHARED, number, 0);
+  if (mapped == MAP_FAILED)
+    return last_error();
+  made->ring_ = static_cast<std::byte*>(mapped);
+  return made;
+}
+
+void packet_socket::prepare(std::size_t count) {
+  const std::scoped_lock lock{prepared_mutex};
+  while (prepared.size() < count)
+    prepared.push_back(std::async(make));
+}
+
+socket_or_error packet_socket::open(const std::string& interface) {
+  if (if_nametoindex(interface.c_str()) == 0) // it is asked for each second
+    return last_error();
+  auto early = take_prepared();
+  auto made = early.valid() ? early.get() : make();
+  if (made && !(*made)->attach(interface))
+    return last_error();
   return made;
 }
 
@@ -109,24 +160,8 @@ bool packet_socket::attach(const std::string& interface) {
     return false;
   std::memcpy(mac_.octets.data(), address.ifr_hwaddr.sa_data, mac_.octets.size());
 
-  const auto set = [&](int option, const auto& value) { return set_option(number(), SOL_PACKET, option, value); };
-  const auto page = static_cast<unsigned>(getpagesize()), bytes = static_cast<unsigned>(frames_ * slot_bytes);
-  if (!set(PACKET_VERSION, int{TPACKET_V2}) || !set(PACKET_VNET_HDR, 1) || !set(PACKET_COPY_THRESH, 1) ||
-      !set(PACKET_QDISC_BYPASS, 1) || !set(PACKET_IGNORE_OUTGOING, 1) ||
-      !set(PACKET_RX_RING, tpacket_req{page, bytes / page, slot_bytes, static_cast<unsigned>(frames_)}))
-    return false;
-  // Long frames wait beside the ring, and those that are sent count until a card is through with them. Without
-  // privileges net.core.rmem_max and wmem_max are the bounds.
-  for (const auto& [forced, modest] : {std::pair{SO_RCVBUFFORCE, SO_RCVBUF}, {SO_SNDBUFFORCE, SO_SNDBUF}})
-    if (!set_option(number(), SOL_SOCKET, forced, bytes))
-      (void)set_option(number(), SOL_SOCKET, modest, bytes);
-  auto* mapped = mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, number(), 0);
-  if (mapped == MAP_FAILED)
-    return false;
-  ring_ = static_cast<std::byte*>(mapped);
-
   // A real card passes on only the groups that somebody has joined, and the kernel has no address here.
-  (void)set(PACKET_ADD_MEMBERSHIP, packet_mreq{index_, PACKET_MR_ALLMULTI, 0, {}});
+  (void)set_option(number(), SOL_PACKET, PACKET_ADD_MEMBERSHIP, packet_mreq{index_, PACKET_MR_ALLMULTI, 0, {}});
   stop_joining(number(), interface);
   if (const auto received = frames_received_by(interface))
     count_at_start_ = {hash_bytes(mac_.octets.data(), mac_.octets.size(), static_cast<unsigned>(index_)) | 1,
@@ -191,7 +226,7 @@ std::optional<offloaded_frame> packet_socket::read(const tpacket2_hdr& slot) noe
 void packet_socket::give_back(tpacket2_hdr& slot) noexcept {
   current_.reset();
   std::atomic_ref{slot.tp_status}.store(TP_STATUS_KERNEL, std::memory_order_release);
-  head_ = (head_ + 1) & (frames_ - 1);
+  head_ = (head_ + 1) & (ring_frames - 1u);
   ++finished_;
 }
 

@@ -8,7 +8,7 @@
 
 #include "base/expected.hpp"
 #include "base/net.hpp"
-#include "dataplane/dpdk/descriptor.hpp"
+#include "dataplane/dpdk/socket_closer.hpp"
 #include "dataplane/switch/counters.hpp"
 #include "dataplane/switch/tx_sink.hpp"
 #include "dataplane/wire/offloaded_frame.hpp"
@@ -25,10 +25,14 @@ namespace glocal::dataplane {
 
 class packet_socket {
 public:
-  /// Turns the interface's GRO and LRO off. @param frames that may wait, 2 KiB of kernel memory each; a power of two.
-  /// Cost: milliseconds, as has closing.
-  [[nodiscard]] static expected<std::unique_ptr<packet_socket>, std::error_code> open(const std::string& interface,
-                                                                                      std::size_t frames);
+  /// Frames that may wait: what 20 TCP connections send at 100 kpps while the lcore waits 20 ms for a core. With 512,
+  /// Figure 3 on two cores lost a percent of its segments here, and now and then a SYN. 4 MiB of kernel memory.
+  static constexpr std::uint16_t ring_frames = 2048;
+
+  /// Turns the interface's GRO and LRO off. Cost: 15 ms of waiting for the kernel, unless it was prepared.
+  [[nodiscard]] static expected<std::unique_ptr<packet_socket>, std::error_code> open(const std::string& interface);
+  /// So many are about to be opened: they wait for the kernel side by side, from now on.
+  static void prepare(std::size_t count);
   packet_socket(const packet_socket&) = delete;
   packet_socket& operator=(const packet_socket&) = delete;
   ~packet_socket();
@@ -60,14 +64,15 @@ public:
   [[nodiscard]] std::size_t send(std::span<const packet> burst, std::uint16_t vlan, counters& drops) const noexcept;
 
 private:
-  explicit packet_socket(std::size_t frames);
+  packet_socket();
+  /// Of no interface yet.
+  [[nodiscard]] static expected<std::unique_ptr<packet_socket>, std::error_code> make();
   /// False with errno.
   [[nodiscard]] bool attach(const std::string& interface);
   [[nodiscard]] std::optional<offloaded_frame> read(const tpacket2_hdr& slot) noexcept;
   void give_back(tpacket2_hdr& slot) noexcept;
 
-  const descriptor socket_;
-  const std::size_t frames_;
+  const slow_descriptor socket_;
   std::byte* ring_ = nullptr;
   std::size_t head_ = 0;
   std::uint64_t finished_ = 0;

@@ -16,11 +16,6 @@ namespace glocal::dataplane {
 static_assert(max_devices <= RTE_MAX_ETHPORTS);
 namespace {
 
-/// Frames a ring holds: what 20 TCP connections send at 100 kpps while the lcore waits 20 ms for a core. With 512,
-/// Figure 3 on two cores lost a percent of its segments here, and now and then a SYN. Each ring is 4 MiB of kernel
-/// memory.
-constexpr std::uint16_t ring_frames = 2048;
-
 /// A Toeplitz key of one repeated word gives both directions of a connection one hash (Woo and Park, 2012).
 constexpr auto symmetric_rss_key = [] {
   std::array<std::uint8_t, 255> out{};
@@ -34,6 +29,11 @@ unexpected<port_open_error> failure(port_open_error::code what, std::string mess
 }
 
 } // namespace
+
+void port::prepare(const std::set<std::string>& devices) {
+  packet_socket::prepare(static_cast<std::size_t>(
+      std::ranges::count_if(devices, [](const auto& device) { return device.starts_with("af_packet:"); })));
+}
 
 expected<std::unique_ptr<port>, port_open_error> port::open(port_id id, const std::string& device, std::size_t lcores,
                                                             rte_mempool& buffers, std::uint16_t mtu) {
@@ -77,7 +77,7 @@ expected<std::unique_ptr<port>, port_open_error> port::open(port_id id, const st
 
 expected<std::unique_ptr<port>, port_open_error> port::open_socket(port_id id, const std::string& interface,
                                                                    std::size_t lcores) {
-  auto opened = packet_socket::open(interface, ring_frames);
+  auto opened = packet_socket::open(interface);
   if (!opened && opened.error() == std::errc::no_such_device)
     return failure(port_open_error::code::no_such_interface, "there is no interface \"" + interface + "\" here");
   if (!opened)
@@ -137,7 +137,7 @@ int port::start(std::size_t lcores, rte_mempool& buffers, std::uint16_t mtu) {
     }
   }
   auto error = rte_eth_dev_configure(ethdev_, count, count, &configuration);
-  auto rx_frames = ring_frames, tx_frames = ring_frames;
+  auto rx_frames = packet_socket::ring_frames, tx_frames = rx_frames;
   if (error == 0)
     error = rte_eth_dev_adjust_nb_rx_tx_desc(ethdev_, &rx_frames, &tx_frames);
   for (std::uint16_t i = 0; i < count && error == 0; ++i) {

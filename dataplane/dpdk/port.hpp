@@ -18,6 +18,7 @@
 
 #include <atomic>
 #include <memory>
+#include <set>
 #include <string>
 
 struct rte_mempool;
@@ -57,6 +58,8 @@ public:
   [[nodiscard]] static expected<std::unique_ptr<port>, port_open_error> open(port_id id, const std::string& device,
                                                                              std::size_t lcores, rte_mempool& buffers,
                                                                              std::uint16_t mtu = max_port_mtu);
+  /// These are about to be opened: what takes time and can be done side by side begins now.
+  static void prepare(const std::set<std::string>& devices);
   port(const port&) = delete;
   port& operator=(const port&) = delete;
   /// Stops, closes and unplugs. REQUIRES: no lcore uses it any more.

@@ -15,6 +15,7 @@
 #include "base/log.hpp"
 #include "base/memory.hpp"
 #include "dataplane/dpdk/lcores.hpp"
+#include "dataplane/dpdk/port.hpp"
 #include "node/credentials.hpp"
 #include "node/daemon/api.hpp"
 #include "node/daemon/catalogue_api.hpp"
@@ -398,7 +399,12 @@ runtime::child_spec daemon::parts::xtr_child() {
 }
 
 expected<void, std::string> daemon::parts::start_lcore() {
-  const auto cards = cards_of(edge_ports_of(config, self));
+  const auto ports = edge_ports_of(config, self);
+  auto devices = drivers->surviving_devices();
+  for (const auto& port : ports.ports)
+    devices.insert(port.device);
+  dataplane::port::prepare(devices);
+  const auto cards = cards_of(ports);
   const auto memory_mb = memory_besides_buffers_mb + buffers_mb * self.lcores * static_cast<unsigned>(1 + cards.size());
   auto eal = dataplane::eal::start(
       {.name = "glocal-" + self.name, .memory_mb = memory_mb, .huge_pages = !cards.empty(), .cards = cards});

@@ -100,6 +100,13 @@ std::vector<actors::surviving_vnf> vnf_drivers::take_survivors() {
   return std::exchange(survivors_, {});
 }
 
+std::set<std::string> vnf_drivers::surviving_devices() const {
+  std::set<std::string> out;
+  for (const auto& each : survivors_)
+    out.insert({each.arms.in.device, each.arms.out.device});
+  return out;
+}
+
 std::uint32_t vnf_drivers::index_of(const std::string& instance) {
   const auto is_taken = [&](std::uint32_t index) {
     return std::any_of(indices_.begin(), indices_.end(),

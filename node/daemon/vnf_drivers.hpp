@@ -29,6 +29,8 @@ public:
   /// rest. Before anything is started. @error text for the operator.
   [[nodiscard]] expected<void, std::string> take_over();
   [[nodiscard]] std::vector<actors::surviving_vnf> take_survivors() override;
+  /// Of their arms, until they are taken.
+  [[nodiscard]] std::set<std::string> surviving_devices() const;
 
   [[nodiscard]] expected<actors::started_vnf, std::string> start(const model::vnf_instance& instance,
                                                                  const model::vnf_class& vnf_class) override;

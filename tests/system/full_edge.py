@@ -36,6 +36,10 @@ def connections_seen():
     return [int(count) for count in re.findall(r"packets (\d+)", in_host("dc1", "sh", "-c", script, "sh", *HERE).stdout)]
 
 
+def packet_sockets():
+    return len(in_host("dc1", "cat", "/proc/net/packet").stdout.splitlines())
+
+
 def check_all_work(report, when):
     def fetch():
         done = in_host("subscriber", "curl", "--silent", "--max-time", 10, "--head", "--header", "Connection: close", "--write-out",
@@ -59,10 +63,11 @@ def run(report, directory):
         refused = glocal("vnf", *order, check=False)
         report.check(refused.returncode != 0 and "is full" in refused.stderr, f"vnf {order[0]} says that the edge is full", refused.stderr.strip())
 
-    pid = status_by_node()["dc1"]["pid"]
+    pid, sockets = status_by_node()["dc1"]["pid"], packet_sockets()
     in_host("dc1", "kill", "-KILL", pid)
     eventually(lambda: (now := status_by_node()["dc1"]).get("ready") and now["pid"] != pid, "dc1 is back", 120)
     check_all_work(report, "after their edge was killed")
+    eventually(lambda: packet_sockets() == sockets, "the sockets of the killed process are closed", 60)
 
 
 if __name__ == "__main__":
