@@ -140,7 +140,8 @@ void edge_switch::execute(set_path& order) noexcept {
   if (index == none)
     return counters_.commands_refused.add();
   auto& slot = paths_[index];
-  slot.is_restored = false;
+  if (std::exchange(slot.is_restored, false) && flows_.flows_on(index) > 0)
+    begin_sweep();
   // An unchanged refresh moves nothing. Flows follow another account, too: it is by that that a path seems idle.
   if (slot.what == path_table::state::known && slot.program == order.path && slot.account == order.account)
     return;

@@ -77,10 +77,18 @@ void edge_switch::sweep() noexcept {
 /// @return whether there was anything to do.
 bool edge_switch::revalidate(std::uint32_t index) noexcept {
   const auto& flow = flows_[index];
-  const bool is_stale = flow.what == flow::kind::on_path && flow.path_generation != paths_[flow.path_slot].generation &&
-                        (!flows_.about(index).is_restored || !has_its_path(index));
-  if (is_stale) // first: its path may have left the port that is gone
+  // One from before a restart waits until the agent has said where its path leads.
+  const auto waits = [&] {
+    return flows_.about(index).is_restored && has_its_path(index) &&
+           (paths_[flow.path_slot].is_restored || eid_generation_ == 0);
+  };
+  const bool is_stale =
+      flow.what == flow::kind::on_path && flow.path_generation != paths_[flow.path_slot].generation && !waits();
+  if (is_stale) { // first: its path may have left the port that is gone
     program_again(index);
+    if (std::exchange(flows_.about(index).is_restored, false))
+      counters_.flows_waiting.decrement();
+  }
   if (gone_ports_.none() || !flows_.enters_by(index, gone_ports_))
     return is_stale;
   if (flow.what == flow::kind::pending)

@@ -96,6 +96,23 @@ TEST_CASE("a flow's counts and its owner survive, and its end is told") {
   CHECK(ended.cookie == 5);
 }
 
+TEST_CASE("a silent flow counts at its function again when the agent has confirmed its path") {
+  warm_edge node;
+  auto& before = node.start();
+  before.receive(host, request().build());
+  decide(before, before.packet_ins().at(0), here());
+
+  auto& after = node.start();
+  const auto& counted = after.channel.statistics();
+  after.order(set_path{here()});
+  after.advance(1ms);
+  CHECK(counted.ports[out_arm].flows_now.value() == 1);
+  CHECK(counted.flows_waiting.value() == 0);
+  after.advance(61s);
+  CHECK(counted.ports[out_arm].flows_now.value() == 0);
+  CHECK(counted.flows_waiting.value() == 0);
+}
+
 TEST_CASE("a path that moved while nobody was there moves its restored flows") {
   warm_edge node;
   auto& before = node.start();

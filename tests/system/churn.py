@@ -8,6 +8,7 @@ when a function that knows it, or that function's edge, was out, or its own edge
 A seed says the cluster and what befalls it, not their timing."""
 
 import argparse
+import collections
 import json
 import pathlib
 import random
@@ -140,7 +141,8 @@ class Churn:
         names = [each["name"] for each in self.classes]
         chain = self.dice.sample(names, self.dice.randint(1, len(names)))
         service |= {"chain": [name if self.dice.random() < 0.75 else {"when": [self.dice.choice(BRANCHES)[0]], "classes": [name]} for name in chain],
-                    "policy": self.dice.choice(POLICIES), "affinity": self.dice.choice(("strict", "provisional"))}
+                    "policy": {"name": self.dice.choice(POLICIES)} | self.dice.choice(({}, {}, {"reuse": {"by": "pair", "for": "1s"}})),
+                    "affinity": self.dice.choice(("strict", "provisional"))}
 
     def classes_to(self, address):
         """Those that datagrams cross."""
@@ -321,6 +323,21 @@ class Churn:
         in_host(edge, "ip", "link", "set", device, "up")
         return f"{device} of {edge}, {seconds} s" + "".join(f", and {each} is killed" for each in killed)
 
+    def split(self):
+        """the underlay is split"""
+        one, seconds = self.dice.sample(self.edges, len(self.edges) // 2), self.dice.choice((1, 5))
+        if not one:
+            return "not between one edge"
+        for edge in self.edges:
+            self.is_out(edge)
+        ip = "ip6" if ":" in self.rlocs["site"] else "ip"
+        here, there = ("{ " + ", ".join(self.rlocs[edge] for edge in self.edges if (edge in one) == side) + " }" for side in (True, False))
+        in_host("core", "nft", f"table inet split {{ chain forward {{ type filter hook forward priority 0; "
+                f"{ip} saddr {here} {ip} daddr {there} drop; {ip} saddr {there} {ip} daddr {here} drop; }}; }}")
+        time.sleep(seconds)
+        in_host("core", "nft", "delete table inet split")
+        return f"{' and '.join(one)} from the others, {seconds} s"
+
     def leave_behind(self):
         """an edge hears nothing from the store"""
         edge, everywhere, instances = self.dice.choice(self.edges), self.edges, self.instances
@@ -475,6 +492,16 @@ def rows_of(datagram_flows, connections):
     return rows if len(rows) == datagram_flows + len(connections) else None
 
 
+def all_paths():
+    return {each["id"]: each["instances"] for each in glocal_json("chain", "ls")["paths"]}
+
+
+def are_counted(rows):
+    paths = all_paths()
+    crossing = collections.Counter(name for path in rows.values() for name in paths[path])
+    return all(each.get("flows", -1) >= crossing[each["name"]] for each in glocal_json("vnf", "instances")["instances"] if each["phase"] == "running")
+
+
 def scenario(report, directory, seed, rounds):
     def fail(why):
         raise Failure(f"{what}: {why}\n{glocal('status', check=False).stdout}{glocal('chain', 'ls', check=False).stdout}")
@@ -512,7 +539,8 @@ def scenario(report, directory, seed, rounds):
         before, rows = rows, eventually(lambda: rows_of(seen["flows"], connections), f"{what}: each flow has its row in the store", 30)
         if anew := [flow for flow, path in rows.items() if before.get(flow, path) != path and not churn.is_cold]:
             fail(f"decided anew: {[(flow, before[flow], rows[flow]) for flow in anew]}")
-        paths = {each["id"]: each["instances"] for each in glocal_json("chain", "ls")["paths"]}
+        eventually(lambda: are_counted(rows), f"{what}: each instance says that it has its flows", 30)
+        paths = all_paths()
         report.check(True, what, f"{seen['flows']} flows and {len(connections)} connections after {time.monotonic() - began:.1f} s")
         what, chains = "", churn.marks()
         churn.forgetful.clear()
@@ -523,7 +551,7 @@ def scenario(report, directory, seed, rounds):
                                       churn.cut, churn.break_instance, churn.move, churn.move, churn.replace, churn.change, churn.upgrade,
                                       churn.drain_store, churn.kill_with_instances, churn.roam, churn.roam, churn.roam, churn.wait,
                                       churn.kill_cold, churn.kill_cold, churn.wipe_store, churn.kill_stores, churn.change_second, churn.change_second,
-                                      churn.change_class, churn.leave_behind, churn.leave_behind, churn.scale, churn.scale))
+                                      churn.change_class, churn.leave_behind, churn.leave_behind, churn.scale, churn.scale, churn.split))
             what += f"{'; ' if what else ''}{step.__doc__}: {step()}"
             chains |= churn.marks()
     what = "at the end"
