@@ -43,12 +43,25 @@ bool arm_ports::admit(model::path_id path) {
   std::bitset<dataplane::max_path_vlan + 1> taken;
   for (const auto& [id, tag] : tags)
     taken.set(tag);
+  for (const auto tag : cooling)
+    taken.set(tag);
   for (std::uint32_t tried = 0; tried < max_path_vlan; ++tried)
     if (const auto tag = static_cast<std::uint16_t>((path / 2 + tried) % max_path_vlan + 1); !taken.test(tag)) {
       tags.emplace(path, tag);
       return true;
     }
-  return false;
+  if (cooling.empty())
+    return false;
+  tags.emplace(path, cooling.front());
+  cooling.pop_front();
+  return true;
+}
+
+bool arm_ports::release(model::path_id path) {
+  const auto gone = tags.extract(path);
+  if (gone)
+    cooling.push_back(gone.mapped());
+  return !gone.empty();
 }
 
 expected<path_program, unresolved_instance> compile_path(const model::service_path& path,

@@ -8,6 +8,7 @@
 #include "dataplane/switch/path_program.hpp"
 #include "dataplane/switch/southbound.hpp"
 
+#include <deque>
 #include <map>
 #include <string>
 #include <vector>
@@ -57,10 +58,14 @@ struct arm_ports {
   /// It rewrites: `tags` says which VLAN each path has at its arms.
   bool rewrites = false;
   model::tags_by_path tags{};
+  /// Those that were taken from paths last, the latest at the back: packets with them may still be in the function.
+  std::deque<std::uint16_t> cooling{};
 
-  /// Gives `path` a tag, if it needs one and has none. False when all are taken. Its id says which is tried first: so
-  /// one that has just become free is seldom next, and the two edges of an instance that moves mostly agree.
+  /// Gives `path` a tag, if it needs one and has none. False when all are taken. Its id says which is tried first, so
+  /// that the two edges of an instance that moves mostly agree.
   [[nodiscard]] bool admit(model::path_id path);
+  /// False when it had none.
+  bool release(model::path_id path);
 };
 
 /// The instance of a path that can't be placed.

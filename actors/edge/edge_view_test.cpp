@@ -125,7 +125,18 @@ TEST_CASE("each path crosses a function that rewrites with a tag of its own, whi
   for (model::path_id id = 0x14; arms.tags.size() < dataplane::max_path_vlan; id += 2)
     REQUIRE(arms.admit(id));
   CHECK_FALSE(arms.admit(0x1000));
-  arms.tags.erase(first.id);
+  REQUIRE((arms.release(second.id) && arms.release(first.id)));
   CHECK(arms.admit(0x1000));
-  CHECK(arms.tags.at(0x1000) == 9);
+  CHECK(arms.tags.at(0x1000) == 10);
+}
+
+TEST_CASE("a tag that a path has lost is the last to be given to another") {
+  arm_ports arms{4, 5, 0, true};
+  REQUIRE(arms.admit(0x10));
+  const auto lost = arms.tags.at(0x10);
+  REQUIRE(arms.release(0x10));
+  for (model::path_id id = 0x90; arms.tags.size() < dataplane::max_path_vlan; id += 2) {
+    REQUIRE(arms.admit(id));
+    CHECK((arms.tags.at(id) == lost) == (arms.tags.size() == dataplane::max_path_vlan));
+  }
 }

@@ -373,7 +373,8 @@ caf::result<void> switch_agent::open(const open_instance& instance) {
     names_.ports[port.id] = port.name;
   }
   auto& arms = local_[instance.instance];
-  arms.tags = settings_.tags->of(instance.instance);
+  if (auto kept = settings_.tags->of(instance.instance); kept != arms.tags)
+    arms = {.tags = std::move(kept)};
   arms.in = instance.in.id;
   arms.out = instance.out.id;
   arms.generation = instance.generation;

@@ -165,10 +165,8 @@ bool switch_agent::make_room(const arm_ports& arms) {
 
 void switch_agent::take_tags(model::path_id id, const std::vector<std::string>& but_at) {
   for (auto& [name, arms] : local_)
-    if (arms.tags.contains(id) && std::ranges::find(but_at, name) == but_at.end()) {
-      arms.tags.erase(id);
+    if (std::ranges::find(but_at, name) == but_at.end() && arms.release(id))
       settings_.tags->keep(name, arms.tags);
-    }
 }
 
 /// No flow of its own or of others is on it here. False when it is counted with others, and nobody knows.
