@@ -120,10 +120,10 @@ private:
   void move(const known_instance& instance, const mano::step& step);
   void carry_state(const std::string& name, const std::string& from, const std::string& to,
                    const model::state_transfer& transfer, std::function<void(const std::string&)> done);
-  void ask(const std::string& node, std::uint16_t kind, const std::string& body, done_callback done);
+  void ask(const std::string& node, std::uint16_t kind, const std::string& body, const done_callback& done);
   /// @param taken where it was before, if it moves with its state.
   void start_at(const std::string& node, const model::vnf_instance& instance, const model::lifecycle_reply& taken,
-                done_callback done);
+                const done_callback& done);
   void write(const std::string& name, store::revision version, std::optional<model::vnf_instance> row);
   void settle(const std::string& name, const std::string& problem);
 

@@ -128,16 +128,15 @@ void mano_actor::carry_state(const std::string& name, const std::string& from, c
 }
 
 void mano_actor::start_at(const std::string& node, const model::vnf_instance& instance,
-                          const model::lifecycle_reply& taken, done_callback done) {
+                          const model::lifecycle_reply& taken, const done_callback& done) {
   const auto* vnf_class = find_class(instance.vnf_class);
   if (vnf_class == nullptr)
     return done({std::nullopt, "class " + instance.vnf_class + " is not in the catalogue"});
   ask(node, mano_kind::instantiate,
-      model::encode(model::instantiate_request{instance, *vnf_class, taken.output.value_or(""), taken.tags}),
-      std::move(done));
+      model::encode(model::instantiate_request{instance, *vnf_class, taken.output.value_or(""), taken.tags}), done);
 }
 
-void mano_actor::ask(const std::string& node, std::uint16_t kind, const std::string& body, done_callback done) {
+void mano_actor::ask(const std::string& node, std::uint16_t kind, const std::string& body, const done_callback& done) {
   runtime::request(this, transport_, {node, edge_names::vnf_host(node)},
                    runtime::make_message(kind, std::string_view{body}), instantiate_timeout)
       .then(
