@@ -10,7 +10,7 @@
 namespace glocal::actors {
 
 void path_collector::look(time_point now, const published_paths& paths, const std::set<std::string>& rewriting) {
-  if (is_reading_ || now < next_)
+  if (is_reading_ || now < next_ || (rewriting.empty() && paths.size() <= settings_.paths_kept))
     return;
   std::map<std::string_view, std::size_t> across;
   for (const auto& [key, path] : paths)
