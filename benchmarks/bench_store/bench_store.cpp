@@ -31,7 +31,7 @@ struct arguments {
   double seconds = 10;
   std::size_t fail_overs = 0, upkeep_rows = 0, nodes = 3, slots = 64, reserve_mib = 1024, memory_mib = 0;
   std::size_t most_peak_mib = 0;
-  bool as_json = false, smoke = false, with_leader = false;
+  bool as_json = false, smoke = false, with_leader = false, each_second = false;
   std::string program;
   std::vector<std::string> only{"glocal", "etcd", "redis"}, chores = chore_names();
 };
@@ -57,6 +57,18 @@ json row_of(const load_result& result) {
   for (const auto& [who, time] : result.cpu_us_per_op)
     row["cpu_us_per_op"][who] = time;
   return row;
+}
+
+void add_seconds(const load_result& result, json& rows) {
+  for (std::size_t i = 0; i < result.seconds.size(); ++i) {
+    const auto& [requests, p50_us, p99_us, max_us] = result.seconds[i];
+    rows.push_back({{"row", "second"},
+                    {"second", i + 1},
+                    {"requests", requests},
+                    {"p50_us", p50_us},
+                    {"p99_us", p99_us},
+                    {"max_us", max_us}});
+  }
 }
 
 /// How glocal compares with another of the same run.
@@ -88,6 +100,9 @@ void print_table(const json& rows) {
                   row["ops_per_s"].get<double>(), number(row["p50_us"], "%.0f").c_str(),
                   number(row["p99_us"], "%.0f").c_str(), number(row["p999_us"], "%.0f").c_str(),
                   number(row["max_us"], "%.0f").c_str(), row["failures"].get<unsigned long long>());
+    else if (row["row"] == "second")
+      std::printf("  second %-7d %12d %10.0f %10.0f %21.0f\n", row["second"].get<int>(), row["requests"].get<int>(),
+                  row["p50_us"].get<double>(), row["p99_us"].get<double>(), row["max_us"].get<double>());
     else if (row["row"] == "ratio")
       std::printf("%-16s %12s %10s %10s %10s\n", row["ratio"].get<std::string>().c_str(),
                   number(row["ops_per_s"], "%.2f").c_str(), number(row["p50"], "%.2f").c_str(),
@@ -152,6 +167,8 @@ void run(const arguments& given, json& rows) {
     cluster.await_whole(60s);
     ours = run_store(cluster, given.plan);
     rows.push_back(row_of(ours));
+    if (given.each_second)
+      add_seconds(ours, rows);
   }
   const std::pair<const char*, load_result (*)(const load_plan&)> others[] = {{"etcd", run_etcd}, {"redis", run_redis}};
   for (const auto& [name, start] : others)
@@ -252,6 +269,7 @@ int main(int argc, char** argv) {
       ->needs(upkeep);
   app.add_option("--only", given.only, "Of glocal, etcd, redis; none for fail-overs alone")->delimiter(',');
   app.add_option("--glocald", given.program, "The node's program")->capture_default_str();
+  app.add_flag("--each-second", given.each_second, "Also the requests of each second of glocal's: when it was slow");
   app.add_flag("--json", given.as_json, "Print JSON instead of a table");
   app.add_flag("--smoke", given.smoke, "Little of everything: only to see that it runs");
   CLI11_PARSE(app, argc, argv);

@@ -23,6 +23,12 @@ struct load_plan {
   std::size_t keys = 100'000;
 };
 
+/// The requests that were answered in one second of a load.
+struct load_second {
+  std::uint64_t requests = 0;
+  double p50_us = 0, p99_us = 0, max_us = 0;
+};
+
 struct load_result {
   std::string name;
   double ops_per_s = 0;
@@ -31,6 +37,8 @@ struct load_result {
   std::uint64_t operations = 0, failures = 0;
   /// CPU time an operation took, by who took it; empty where it is not known.
   std::vector<std::pair<std::string, double>> cpu_us_per_op;
+  /// Of glocal alone.
+  std::vector<load_second> seconds;
   /// Why there is no result; empty where there is.
   std::string refused;
 };

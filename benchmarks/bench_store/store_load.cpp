@@ -10,6 +10,7 @@
 #include <atomic>
 #include <cstring>
 #include <future>
+#include <optional>
 #include <stdexcept>
 #include <thread>
 
@@ -31,11 +32,16 @@ std::uint64_t nanoseconds(clock::duration span) {
   return static_cast<std::uint64_t>(span.count());
 }
 
+double microseconds(std::uint64_t nanoseconds) {
+  return static_cast<double>(nanoseconds) / 1e3;
+}
+
 /// One load; reports when its time is over and its last request answered.
 class loader final : public runtime::observed_actor {
 public:
   struct shared {
     histogram latency;
+    std::vector<load_second> seconds;
     std::atomic<std::uint64_t> operations{0}, failures{0};
     /// By key, from `first_key`: acknowledged.
     std::vector<bool> acknowledged;
@@ -94,11 +100,12 @@ private:
     (void)store_.watch(table::paths, "", [this](const store::watch_event& event) {
       if (event.what == store::watch_event::kind::live && until_ == clock::time_point{})
         begin_all();
-      if (event.what != store::watch_event::kind::put || event.entry.value.size() != sizeof(std::int64_t))
+      if (event.what != store::watch_event::kind::put || until_ == clock::time_point{} ||
+          event.entry.value.size() != sizeof(std::int64_t))
         return;
       std::int64_t sent = 0;
       std::memcpy(&sent, event.entry.value.data(), sizeof sent);
-      out_->latency.record(nanoseconds(clock::now() - clock::time_point{clock::duration{sent}}));
+      record(clock::time_point{clock::duration{sent}}, clock::now());
     });
   }
 
@@ -138,7 +145,7 @@ private:
       --under_way_;
       const auto came = clock::now();
       if (plan_.op != operation::watch)
-        out_->latency.record(nanoseconds(came - now));
+        record(now, came);
       if (!results) {
         out_->failures += plan_.batch;
       } else {
@@ -151,6 +158,16 @@ private:
       }
       go_on(client, came);
     });
+  }
+
+  void record(clock::time_point due, clock::time_point came) {
+    while (came >= out_->began + 1s * static_cast<int>(out_->seconds.size() + 1)) {
+      out_->seconds.push_back({second_->count(), microseconds(second_->quantile(0.5)),
+                               microseconds(second_->quantile(0.99)), microseconds(second_->max())});
+      second_.emplace();
+    }
+    second_->record(nanoseconds(came - due));
+    out_->latency.record(nanoseconds(came - due));
   }
 
   void acknowledge(std::uint64_t key) {
@@ -171,6 +188,7 @@ private:
   std::size_t under_way_ = 0;
   std::vector<std::size_t> idle_;
   clock::time_point due_{};
+  std::optional<histogram> second_{std::in_place};
 };
 
 /// Runs keys in batches, in order: to load them, or to count those that are not there.
@@ -231,11 +249,11 @@ load_result result_of(const loader::shared& load) {
   out.operations = load.operations;
   out.failures = load.failures;
   out.ops_per_s = static_cast<double>(out.operations) / took.count();
-  const auto at = [&](double quantile) { return static_cast<double>(load.latency.quantile(quantile)) / 1e3; };
-  out.p50_us = at(0.5);
-  out.p99_us = at(0.99);
-  out.p999_us = at(0.999);
-  out.max_us = static_cast<double>(load.latency.max()) / 1e3;
+  out.p50_us = microseconds(load.latency.quantile(0.5));
+  out.p99_us = microseconds(load.latency.quantile(0.99));
+  out.p999_us = microseconds(load.latency.quantile(0.999));
+  out.max_us = microseconds(load.latency.max());
+  out.seconds = load.seconds;
   return out;
 }
 
