@@ -154,6 +154,8 @@ struct flow_settings {
   std::chrono::milliseconds hard_timeout{0};
   /// A flow without packets for so long is forgotten.
   std::chrono::milliseconds idle_timeout{60'000};
+  /// But a service's established TCP connection after so long, while there is room.
+  std::chrono::milliseconds established_timeout = std::chrono::minutes{124};
   /// How long a closed TCP connection's entries stay for its last segments.
   std::chrono::milliseconds closed_linger{30'000};
   /// Connections at once per edge; the exact-match table is sized for five entries each.

@@ -45,7 +45,7 @@ private:
   void vnf_class(const value& v, model::vnf_class& out) {
     if (!keys(v, "a VNF class",
               {"name", "driver", "stateful", "capacity", "setup", "command", "ports", "scale", "resources", "health",
-               "when_down", "tenants", "transfer", "rewrites"},
+               "when_down", "tenants", "transfer", "rewrites", "drain_timeout"},
               {"name"}))
       return;
     with(v, "name", [&](auto& e) { name(e, out.name); });
@@ -79,6 +79,9 @@ private:
       with(e, "import", [&](auto& s) { text(s, "import", out.transfer.give); });
     });
     with(v, "rewrites", [&](auto& e) { boolean(e, "rewrites", out.rewrites); });
+    with(v, "drain_timeout", [&](auto& e) {
+      duration(e, "drain_timeout", std::chrono::seconds{1}, std::chrono::hours{120}, out.drain_timeout);
+    });
     if (out.tenants.size() > 1 && !out.rewrites)
       report_.error(*tree_.find(v, "tenants"), "an instance can't tell tenants apart that have the same addresses",
                     "give each a class of its own, or write 'rewrites: true' if it tells them by their VLANs");

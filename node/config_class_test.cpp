@@ -54,6 +54,7 @@ TEST_CASE("a class says who makes its instances, how many, and what they take") 
   CHECK(it.resources == model::vnf_resources{250, 64});
   CHECK(it.transfer == model::state_transfer{"cat /state", "cat > /state"});
   CHECK((load_class("")->vnf_classes[0].serves(0) && !load_class("")->vnf_classes[0].serves(7)));
+  CHECK(load_class(", drain_timeout: 10m")->vnf_classes[0].drain_timeout == std::chrono::minutes{10});
   CHECK(load_class(", rewrites: true")->vnf_classes[0].serves(7));
   const auto box =
       load_class(", driver: static, ports: {in: {interface: eth1, address: 192.0.2.1/30, peer: 192.0.2.2}, "

@@ -94,8 +94,8 @@ private:
 
   void flow(const value& v, flow_settings& out) {
     if (!keys(v, "flow",
-              {"key", "exact_match", "idle_timeout", "hard_timeout", "closed_linger", "capacity", "when_full",
-               "hold_timeout", "new_flows_per_port", "new_flows_per_tenant", "neighbours", "paths"},
+              {"key", "exact_match", "idle_timeout", "established_timeout", "hard_timeout", "closed_linger", "capacity",
+               "when_full", "hold_timeout", "new_flows_per_port", "new_flows_per_tenant", "neighbours", "paths"},
               {}))
       return;
     with(v, "key", [&](auto& e) {
@@ -108,6 +108,8 @@ private:
     with(v, "when_full", [&](auto& e) { choice<bool>(e, {{"evict", true}, {"refuse", false}}, out.evicts); });
     with(v, "hard_timeout", [&](auto& e) { duration(e, "hard_timeout", 1s, 24h, out.hard_timeout); });
     with(v, "idle_timeout", [&](auto& e) { duration(e, "idle_timeout", 1s, 24h, out.idle_timeout); });
+    with(v, "established_timeout",
+         [&](auto& e) { duration(e, "established_timeout", 1s, 120h, out.established_timeout); });
     with(v, "closed_linger", [&](auto& e) { duration(e, "closed_linger", 100ms, 1h, out.closed_linger); });
     with(v, "capacity", [&](auto& e) { number(e, "capacity", 16, 1u << 24, out.capacity); });
     with(v, "neighbours", [&](auto& e) { number(e, "neighbours", 2048, 1u << 22, out.neighbours); });

@@ -41,6 +41,7 @@ dataplane::switch_config switch_tables_of(const cluster_config& config) noexcept
   out.neighbours = config.flow.neighbours;
   out.paths = config.flow.paths;
   out.idle_timeout = config.flow.idle_timeout;
+  out.established_timeout = config.flow.established_timeout;
   out.closed_linger = config.flow.closed_linger;
   out.hold_timeout = config.flow.hold_timeout + hold_grace;
   out.packet_ins_per_port = config.flow.new_flows_per_port;

@@ -60,6 +60,7 @@ struct VnfClass {
   exportState @13 :Text;
   importState @14 :Text;
   rewrites @15 :Bool;
+  drainTimeoutMs @16 :UInt32;
 
   struct Scale {
     min @0 :UInt32;

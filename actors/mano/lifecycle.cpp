@@ -61,13 +61,13 @@ std::optional<step> advance(const model::vnf_instance& row, const instance_view&
     return std::nullopt;
   }
   case instance_phase::draining:
-    if (!view.is_quiet && !view.is_dead)
+    if (view.waits_for_flows())
       return std::nullopt;
     return wants_to_move ? move(row, *vnf_class) : write(row, instance_phase::drained);
   case instance_phase::drained: return wants_to_move ? std::optional{move(row, *vnf_class)} : std::nullopt;
   case instance_phase::replacing:
   case instance_phase::ending:
-    if (!view.is_quiet && !view.is_dead)
+    if (view.waits_for_flows())
       return std::nullopt;
     return stop(row, row.phase == instance_phase::ending);
   }

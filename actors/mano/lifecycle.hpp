@@ -28,6 +28,10 @@ struct instance_view {
   bool is_quiet = false;
   /// Another instance of its class would take its flows.
   bool is_replaceable = false;
+  /// It has waited for its flows as long as its class allows.
+  bool is_overdue = false;
+
+  [[nodiscard]] bool waits_for_flows() const noexcept { return !is_quiet && !is_dead && !is_overdue; }
 };
 
 struct step {

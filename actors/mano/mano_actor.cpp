@@ -239,10 +239,17 @@ bool mano_actor::is_dead(const known_instance& of) const {
              settings_.heal_after * (1u << std::min(of.heals, most_patience));
 }
 
+bool mano_actor::is_overdue(const known_instance& of) const {
+  const auto* vnf_class = of.row.takes_flows() ? nullptr : find_class(of.row.vnf_class);
+  return vnf_class != nullptr && vnf_class->drain_timeout.count() > 0 &&
+         clock().now() - of.changed_at >= vnf_class->drain_timeout;
+}
+
 /// Only what the instance's phase asks about: the rest costs a look at everything.
 mano::instance_view mano_actor::view_of(const known_instance& of) const {
   mano::instance_view out;
   out.is_dead = is_dead(of);
+  out.is_overdue = is_overdue(of);
   if (!of.row.takes_flows())
     out.is_quiet = is_quiet(of);
   else if (const auto* vnf_class = find_class(of.row.vnf_class);

@@ -106,6 +106,7 @@ private:
   [[nodiscard]] mano::instance_view view_of(const known_instance& of) const;
   [[nodiscard]] bool is_dead(const known_instance& of) const;
   [[nodiscard]] bool is_quiet(const known_instance& of) const;
+  [[nodiscard]] bool is_overdue(const known_instance& of) const;
   /// Another one takes its flows, and none is being made anew.
   [[nodiscard]] bool is_replaceable(const known_instance& of) const;
   [[nodiscard]] const seen_instance* seen(const std::string& instance) const;

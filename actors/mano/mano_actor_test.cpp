@@ -121,6 +121,28 @@ TEST_CASE("an instance of a stateful class is drained when its last flow has end
   CHECK(world.instance("fw-1").phase == model::instance_phase::drained);
 }
 
+TEST_CASE("an instance ends after its class's drain_timeout, whatever still crosses it") {
+  mano_world world;
+  auto wanted = two_firewalls();
+  wanted.classes.at(0).drain_timeout = 20s;
+  (void)world.add_mano("a", wanted);
+  world.pass(30s);
+  auto& way_out = world.edges.at("dc1").fast_path.counters->ports[9];
+  way_out.flows_now.set(1);
+  world.pass(2s);
+  world.edit("fw-1", [](auto& row) { row.phase = model::instance_phase::ending; });
+  const auto pass_busily = [&](int seconds) {
+    for (int i = 0; i < 4 * seconds; ++i) {
+      way_out.rx_packets.add();
+      world.pass(250ms);
+    }
+  };
+  pass_busily(19);
+  CHECK(world.instance("fw-1").phase == model::instance_phase::ending);
+  pass_busily(3);
+  CHECK(world.edges.at("dc1").driver->running.empty());
+}
+
 TEST_CASE("a MANO that takes over is ready while an instance waits for its last flow to end") {
   mano_world world;
   const auto a = world.add_mano("a", two_firewalls());

@@ -68,10 +68,11 @@ void mano_actor::carry_out(const known_instance& instance, const mano::step& ste
     if (!settings_.nodes.empty() && find_node(step.node) == nullptr)
       return then_write({instance.row, {}});
     const auto* known = seen(name);
-    const bool is_dead = step.what == mano::step::order::stop && known != nullptr && known->unwell_since;
+    const bool at_once =
+        step.what == mano::step::order::stop && ((known != nullptr && known->unwell_since) || is_overdue(instance));
     const auto generation =
         step.what == mano::step::order::retire ? instance.row.generation - 1 : instance.row.generation;
-    return ask(step.node, mano_kind::terminate, model::encode(model::terminate_request{name, generation, !is_dead}),
+    return ask(step.node, mano_kind::terminate, model::encode(model::terminate_request{name, generation, !at_once}),
                then_write);
   }
   }

@@ -112,6 +112,7 @@ void write(schema::VnfClass::Builder out, const vnf_class& value) {
   out.setExportState(text(value.transfer.take));
   out.setImportState(text(value.transfer.give));
   out.setRewrites(value.rewrites);
+  out.setDrainTimeoutMs(static_cast<std::uint32_t>(value.drain_timeout.count()));
 }
 
 health_check read(schema::HealthCheck::Reader in) {
@@ -146,6 +147,7 @@ vnf_class read(schema::VnfClass::Reader in) {
     out.tenants.push_back(tenant);
   out.transfer = {read(in.getExportState()), read(in.getImportState())};
   out.rewrites = in.getRewrites();
+  out.drain_timeout = std::chrono::milliseconds{in.getDrainTimeoutMs()};
   return out;
 }
 

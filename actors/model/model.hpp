@@ -122,6 +122,8 @@ struct vnf_class {
   /// It changes addresses or ports, as a NAT or a proxy does: each path has a VLAN of its own through an instance, by
   /// whose tag the edge knows what comes out (dataplane/switch/path_program.hpp).
   bool rewrites = false;
+  /// How long an instance that is drained, replaced or ended waits for its flows; 0: until the last has ended.
+  std::chrono::milliseconds drain_timeout{0};
 
   /// Tenants may have the same addresses, which a function could not tell apart: one that does not know paths by their
   /// tags serves one tenant.

@@ -82,6 +82,8 @@ struct counters {
   counter held_now, held_peak;
   /// Flows in the table now, installed since the start, and programmed again because their path changed.
   counter flows_now, flows_installed, flows_resteered;
+  /// Established connections in the table that are silent for longer than their idle time-out.
+  counter flows_dormant;
   /// Flows that ended after packets had passed by them, indexed by removal (southbound.hpp).
   std::array<counter, removal_count> flows_removed;
   /// Of the flow file at the start: flows taken over, those no longer known, and those of the former that no packet has

@@ -60,11 +60,11 @@ void edge_switch::follow_connection(std::uint32_t index, std::uint8_t tcp_flags,
   auto& used = flows_[index];
   const bool was_closed = used.is_closed();
   if ((tcp_flags & tcp_flag::rst) != 0)
-    used.closed = flow::both_closed;
+    used.tcp_state |= flow::both_closed;
   else if ((tcp_flags & tcp_flag::fin) != 0)
-    used.closed = static_cast<std::uint8_t>(used.closed | 1u << static_cast<unsigned>(way));
-  else if (may_begin_connection(ip_protocol::tcp, tcp_flags)) // the tuple is used again (RFC 9293 section 3.6.1)
-    used.closed = 0;
+    used.tcp_state |= static_cast<std::uint8_t>(flow::sent_fin << static_cast<unsigned>(way));
+  else if (may_begin_connection(ip_protocol::tcp, tcp_flags) && !used.is_established())
+    used.tcp_state = 0; // the tuple is used again (RFC 9293 section 3.6.1)
   if (used.is_closed() && !was_closed)
     flows_.schedule(index, now_ns_ + nanoseconds(config_.closed_linger));
 }
@@ -299,10 +299,12 @@ std::uint32_t edge_switch::make_flow(flow::kind what, std::uint32_t tenant, cons
 void edge_switch::evict_for(std::size_t flows, std::size_t entries, std::uint32_t spared) noexcept {
   // A victim may have no entries, so its end is no sure step ahead.
   for (std::size_t ended = 0; flows_.free_flows() < flows || flows_.free_entries() < entries; ++ended) {
-    const bool may_evict = config_.when_full == switch_config::eviction::oldest && ended < max_flow_entries;
-    const auto victim = may_evict ? flows_.find_victim(spared) : none;
+    const bool only_dormant = config_.when_full == switch_config::eviction::refuse;
+    const auto victim = ended < max_flow_entries ? flows_.find_victim(spared, only_dormant) : none;
     if (victim == none)
       return;
+    if (flows_.wake(victim, now_ns_) && (only_dormant || flows_.is_kept(victim)))
+      continue;
     end_flow(victim, removal::evicted);
   }
 }

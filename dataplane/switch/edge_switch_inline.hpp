@@ -51,6 +51,8 @@ inline void edge_switch::touch(std::uint32_t index, std::uint32_t ip_bytes, std:
   used.last_used_ns = now_ns_;
   ++used.packets;
   used.bytes += ip_bytes;
+  if ((tcp_flags & tcp_flag::ack) != 0)
+    used.tcp_state |= static_cast<std::uint8_t>(flow::sent_ack << static_cast<unsigned>(way));
   if ((tcp_flags & (tcp_flag::syn | tcp_flag::fin | tcp_flag::rst)) != 0) [[unlikely]]
     follow_connection(index, tcp_flags, way);
 }

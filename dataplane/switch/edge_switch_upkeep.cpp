@@ -122,12 +122,20 @@ void edge_switch::end_due_flows() noexcept {
     const auto linger = static_cast<std::uint64_t>(config_.closed_linger.count());
     const bool is_closing = flow.is_closed() && linger < identity.idle_ns;
     const bool is_over = identity.hard_ns != 0 && now_ns_ - identity.created_ns >= identity.hard_ns;
-    if (now_ns_ - flow.last_used_ns >= (is_closing ? linger : identity.idle_ns))
+    const auto silence = now_ns_ - flow.last_used_ns;
+    // Where the path has been led elsewhere, nothing waits for its next packet.
+    const bool is_needed = identity.owner || identity.is_restored || identity.account_here != flow::no_account;
+    const auto patience = is_closing ? linger : is_needed ? flows_.longest_silence(flow, identity) : identity.idle_ns;
+    if (silence >= patience)
       end_flow(index, is_closing ? removal::closed : identity.ends_as);
     else if (is_over)
       end_flow(index, removal::hard);
-    else
+    else if (silence >= identity.idle_ns)
+      flows_.lay_dormant(index, now_ns_);
+    else {
+      (void)flows_.wake(index, now_ns_);
       flows_.schedule(index, is_closing ? flow.last_used_ns + linger : UINT64_MAX);
+    }
   });
 }
 

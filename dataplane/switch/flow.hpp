@@ -25,7 +25,9 @@ struct alignas(64) flow {
   };
 
   static constexpr std::uint16_t no_account = 0xffff;
-  static constexpr std::uint8_t both_closed = 3;
+  /// Of `tcp_state`; those of the reverse direction are the next higher bits.
+  static constexpr std::uint8_t sent_fin = 1, sent_ack = 4;
+  static constexpr std::uint8_t both_closed = 3 * sent_fin, both_acknowledged = 3 * sent_ack;
 
   std::uint64_t last_used_ns = 0, packets = 0, bytes = 0;
   /// By direction, where its packets end; valid while eid_generation is the table's.
@@ -42,10 +44,12 @@ struct alignas(64) flow {
   /// Of the path it is counted on; `no_account` when it is another edge's to count.
   std::uint16_t account = no_account;
   kind what = kind::free;
-  /// TCP: bit `direction` is set when its FIN was seen. RST sets both.
-  std::uint8_t closed = 0;
+  /// What each end has sent. RST counts as both ends' FIN.
+  std::uint8_t tcp_state = 0;
 
-  [[nodiscard]] bool is_closed() const noexcept { return closed == both_closed; }
+  [[nodiscard]] bool is_closed() const noexcept { return (tcp_state & both_closed) == both_closed; }
+  /// Each end has heard the other, and none has begun to close: no scan and no flood of SYNs gets so far.
+  [[nodiscard]] bool is_established() const noexcept { return tcp_state == both_acknowledged; }
 };
 static_assert(sizeof(flow) == 64);
 
@@ -107,6 +111,8 @@ struct flow_identity {
   bool is_named = false;
   /// From the former life of the switch: named, but without entries until its next packet.
   bool is_restored = false;
+  /// An established connection that was silent for `idle_ns` when it was last looked at.
+  bool is_dormant = false;
   drop_reason refusal = drop_reason::decision_refused;
   /// What to report when it ends by time.
   removal ends_as = removal::idle;

@@ -10,6 +10,14 @@ constexpr std::uint32_t victims_compared = 16;
 /// Each passes up to 64 kept flows: a million in all.
 constexpr std::uint32_t most_victim_steps = 16'384;
 
+std::uint64_t after(std::uint64_t since_ns, std::uint64_t wait_ns) noexcept {
+  return since_ns > UINT64_MAX - wait_ns ? UINT64_MAX : since_ns + wait_ns;
+}
+
+std::uint64_t hard_end_of(const flow_identity& identity) noexcept {
+  return identity.hard_ns != 0 ? after(identity.created_ns, identity.hard_ns) : UINT64_MAX;
+}
+
 } // namespace
 
 flow_table::flow_table(const switch_config& config, counters& counted, flow_file& file)
@@ -17,7 +25,11 @@ flow_table::flow_table(const switch_config& config, counters& counted, flow_file
                                                                                              config.entries_per_flow},
       first_place_(config.flows, none), entries_{config.flows * config.entries_per_flow, config.hash_key},
       names_{config.flows}, timers_{config.flows, static_cast<std::uint64_t>(config.timer_tick.count())},
-      shares_{config.flows, config.hash_key}, by_path_slot_(config.paths) {
+      shares_{config.flows, config.hash_key}, by_path_slot_(config.paths),
+      // Of 3-tuples nobody knows whether a connection is left.
+      established_ns_{config.projection == flow_projection::three_tuple
+                          ? 0
+                          : static_cast<std::uint64_t>(config.established_timeout.count())} {
   populate(std::as_writable_bytes(live_));
   identities_.populate();
   places_.populate();
@@ -74,7 +86,9 @@ std::size_t flow_table::entries_of(std::uint32_t flow) const noexcept {
   return count;
 }
 
-std::uint32_t flow_table::find_victim(std::uint32_t spared) noexcept {
+std::uint32_t flow_table::find_victim(std::uint32_t spared, bool only_dormant) noexcept {
+  if (only_dormant && counted_.flows_dormant.value() == 0)
+    return none;
   auto best = none;
   bool best_is_scan = false;
   auto wanted = std::min<std::size_t>(victims_compared, size() - shares_.kept());
@@ -89,7 +103,7 @@ std::uint32_t flow_table::find_victim(std::uint32_t spared) noexcept {
     if (candidate.what == flow::kind::free)
       continue;
     --wanted;
-    if (victim_hand_ == spared)
+    if (victim_hand_ == spared || (only_dormant && !identities_[victim_hand_].is_dormant))
       continue;
     const bool is_scan = candidate.packets <= 1;
     if (best == none || is_scan > best_is_scan ||
@@ -199,6 +213,8 @@ void flow_table::remove(std::uint32_t flow) noexcept {
     names_.erase(name_of(identities_[flow].tenant, identities_[flow].forward), flow);
   if (identities_[flow].is_restored)
     counted_.flows_waiting.decrement();
+  if (identities_[flow].is_dormant)
+    counted_.flows_dormant.decrement();
   std::construct_at(&live_[flow]); // so that a scan up to high_water() tells free flows from used ones
   identities_.release(flow);
 }
@@ -220,11 +236,12 @@ void flow_table::read_ahead(std::uint32_t from, std::span<std::optional<flow_fil
 
 bool flow_table::restore(std::uint32_t index, const flow_file::stored_flow& stored, std::uint32_t path_slot,
                          std::uint64_t now_ns) noexcept {
-  const auto former = live_[index];
+  auto former = live_[index];
+  former.what = stored.what;
   const auto& identity = stored.identity;
   // Times of another boot were ruled out; these are still those of a file.
   const bool is_past = former.last_used_ns <= now_ns && identity.created_ns <= now_ns;
-  if (!is_past || now_ns - former.last_used_ns >= identity.idle_ns ||
+  if (!is_past || now_ns - former.last_used_ns >= longest_silence(former, identity) ||
       find_connection(identity.tenant, identity.forward) != none)
     return false;
   auto& made = *std::construct_at(&live_[index]);
@@ -232,6 +249,7 @@ bool flow_table::restore(std::uint32_t index, const flow_file::stored_flow& stor
   made.last_used_ns = former.last_used_ns;
   made.packets = former.packets;
   made.bytes = former.bytes;
+  made.tcp_state = former.tcp_state;
   identities_[index] = identity;
   if (!name_connection(index))
     return false;
@@ -249,13 +267,35 @@ bool flow_table::restore(std::uint32_t index, const flow_file::stored_flow& stor
 
 void flow_table::schedule(std::uint32_t flow, std::uint64_t at_ns) noexcept {
   const auto& identity = identities_[flow];
-  const auto sum = [](std::uint64_t since, std::uint64_t wait) {
-    return since > UINT64_MAX - wait ? UINT64_MAX : since + wait;
-  };
-  auto due = std::min(at_ns, sum(live_[flow].last_used_ns, identity.idle_ns));
-  if (identity.hard_ns != 0)
-    due = std::min(due, sum(identity.created_ns, identity.hard_ns));
-  timers_.schedule(flow, due);
+  timers_.schedule(flow, std::min({at_ns, after(live_[flow].last_used_ns, identity.idle_ns), hard_end_of(identity)}));
+}
+
+std::uint64_t flow_table::longest_silence(const flow& of, const flow_identity& identity) const noexcept {
+  // One without an idle time-out has ended, and only waits until that can be told.
+  const bool lasts = of.what == flow::kind::on_path && of.is_established() && identity.idle_ns != 0;
+  return std::max(identity.idle_ns, lasts ? established_ns_ : 0);
+}
+
+void flow_table::lay_dormant(std::uint32_t flow, std::uint64_t now_ns) noexcept {
+  auto& identity = identities_[flow];
+  if (!std::exchange(identity.is_dormant, true))
+    counted_.flows_dormant.add();
+  let_go(flow);
+  timers_.schedule(flow, std::min({after(now_ns, identity.idle_ns), after(live_[flow].last_used_ns, established_ns_),
+                                   hard_end_of(identity)}));
+}
+
+bool flow_table::wake(std::uint32_t flow, std::uint64_t now_ns) noexcept {
+  auto& identity = identities_[flow];
+  if (now_ns - live_[flow].last_used_ns >= identity.idle_ns)
+    return false;
+  // Or a source could have a share for each time that it lets its connections rest.
+  if (identity.owner && !is_kept(flow) && has_share_for(identity.origin))
+    keep(flow, identity.origin);
+  if (!std::exchange(identity.is_dormant, false))
+    return false;
+  counted_.flows_dormant.decrement();
+  return true;
 }
 
 } // namespace glocal::dataplane

@@ -122,8 +122,9 @@ public:
   [[nodiscard]] std::uint32_t create(flow::kind what, std::uint32_t tenant, const five_tuple& forward,
                                      std::uint64_t now_ns) noexcept;
   /// A flow to give up for a new one: of sixteen, one that asked nothing of anybody and has had one packet (a scan),
-  /// else the one unused for longest. Never a kept one, nor `spared`. `none` if no other is near.
-  [[nodiscard]] std::uint32_t find_victim(std::uint32_t spared = none) noexcept;
+  /// else the one unused for longest. Never a kept one, nor `spared`; with `only_dormant` no other. `none` if no other
+  /// is near.
+  [[nodiscard]] std::uint32_t find_victim(std::uint32_t spared, bool only_dormant) noexcept;
   [[nodiscard]] flow_origin origin_of(port_id port, std::uint32_t tenant, const ip_address& source) const noexcept {
     return shares_.origin_of(port, tenant, source);
   }
@@ -168,6 +169,13 @@ public:
 
   /// Has expire() look at the flow at its time-outs, or at `at_ns` if that is earlier.
   void schedule(std::uint32_t flow, std::uint64_t at_ns = UINT64_MAX) noexcept;
+  /// After which a flow ends that has not been closed: its idle time-out, or that of established connections.
+  [[nodiscard]] std::uint64_t longest_silence(const flow& of, const flow_identity& identity) const noexcept;
+  /// A connection that has outlasted its idle time-out may be one whose ends are long gone: it stays, but is not kept.
+  /// Has expire() look at it again after another such time.
+  void lay_dormant(std::uint32_t flow, std::uint64_t now_ns) noexcept;
+  /// Whether it lay dormant and has had a packet since. An owned one is kept again then, if its share has room.
+  [[nodiscard]] bool wake(std::uint32_t flow, std::uint64_t now_ns) noexcept;
   [[nodiscard]] timing_wheel& timers() noexcept { return timers_; }
   [[nodiscard]] const timing_wheel& timers() const noexcept { return timers_; }
 
@@ -227,6 +235,7 @@ private:
   timing_wheel timers_;
   flow_shares shares_;
   std::vector<std::uint32_t> by_path_slot_;
+  const std::uint64_t established_ns_;
   /// Of kept flows.
   std::size_t kept_entries_ = 0;
   std::uint32_t victim_hand_ = 0;

@@ -59,9 +59,11 @@ struct switch_config {
   /// How long a refusal stands before the flow's next packet asks again: less than the first retransmission of a SYN.
   std::chrono::nanoseconds refusal_linger = std::chrono::milliseconds{900};
 
-  /// A flow that nothing used for so long ends. RFC 5382 and 4787 ask NATs for more, but an entry here costs nothing
-  /// to renew: the next packet looks the flow up.
+  /// A flow that nothing used for so long ends: its next packet is decided anew.
   std::chrono::nanoseconds idle_timeout = std::chrono::seconds{60};
+  /// An established TCP connection on a path stays for so long, while there is room: its functions still know it, and
+  /// others would not (RFC 5382 section 5, REQ-5).
+  std::chrono::nanoseconds established_timeout = std::chrono::minutes{124};
   /// An owned flow ends so long after it began, whatever comes, unless its order says otherwise. 0: never.
   std::chrono::nanoseconds hard_timeout{0};
   /// After FIN from both sides or RST, for last acknowledgements and retransmissions.
@@ -72,9 +74,10 @@ struct switch_config {
   std::size_t flows_at_once = 32;
   /// What a full table does for one flow more.
   enum class eviction : std::uint8_t {
-    /// Nothing: its packets are dropped or, by EID, forwarded without an entry.
+    /// Ends a dormant connection, or nothing: its packets are dropped or, by EID, forwarded without an entry.
     refuse,
-    /// Ends one that nobody decided (flow_table::find_victim): scans before connections, the longest unused before
+    /// Ends one that nobody decided, or a dormant one (flow_table::find_victim): scans before connections, the longest
+    /// unused before
     /// others.
     oldest
   };

@@ -28,11 +28,11 @@ public:
   }
 
   /// The next life of the edge. What was held when the former ended is lost with it.
-  edge& start(std::uint64_t fingerprint = 1) {
+  edge& start(std::uint64_t fingerprint = 1, std::uint64_t now_ns = bench::start_ns) {
     current_.reset();
     auto config = bench::small();
     config.file = {path_.string(), fingerprint};
-    current_ = std::make_unique<edge>(config);
+    current_ = std::make_unique<edge>(config, lcore_channel::sizes{}, now_ns);
     return *current_;
   }
   [[nodiscard]] const std::filesystem::path& path() const { return path_; }
@@ -94,6 +94,25 @@ TEST_CASE("a flow's counts and its owner survive, and its end is told") {
   const auto ended = std::get<flow_removed>(news[0]);
   CHECK(ended.packets == 3);
   CHECK(ended.cookie == 5);
+}
+
+TEST_CASE("a dormant connection outlives a restart, and still ends in its time") {
+  warm_edge node;
+  auto& before = node.start();
+  before.receive(host, request().build());
+  decide(before, before.packet_ins().at(0), elsewhere());
+  before.receive(host, request(51514, tcp_flag::ack).build());
+  before.receive(under, from_overlay(reply().build(), at_step(path + 1, 254)));
+  before.advance(60min);
+
+  auto& after = node.start(1, before.now_ns);
+  CHECK(restored(after) == 1);
+  (void)after.events();
+  after.advance(63min);
+  CHECK(after.events().empty());
+  CHECK(after.channel.statistics().flows_dormant.value() == 1);
+  after.advance(2min);
+  CHECK(std::get<flow_removed>(after.events().at(0)).why == removal::idle);
 }
 
 TEST_CASE("a silent flow counts at its function again when the agent has confirmed its path") {

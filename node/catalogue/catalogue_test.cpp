@@ -166,6 +166,7 @@ TEST_CASE("a descriptor reads back as it was written") {
       "    resources: {cpus: 0.25, memory_mib: 64}\n"
       "    tenants: [0, 7]\n"
       "    rewrites: true\n"
+      "    drain_timeout: 10m\n"
       "    transfer: {export: 'cat /a', import: 'cat > /a'}\n"
       "  - {name: box, driver: static, ports: {in: {interface: eth1, address: 192.0.2.1/30, peer: 192.0.2.2}, "
       "out: {interface: eth2, address: 'fd00::1/64', peer: 'fd00::2'}}}\n"

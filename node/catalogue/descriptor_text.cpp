@@ -237,6 +237,8 @@ json to_json(const model::vnf_class& what) {
     out["transfer"] = {{"export", what.transfer.take}, {"import", what.transfer.give}};
   if (what.rewrites)
     out["rewrites"] = true;
+  if (what.drain_timeout.count() != 0)
+    out["drain_timeout"] = duration_text(what.drain_timeout);
   return out;
 }
 

@@ -116,6 +116,8 @@ void add_edge(exposition& out, const status_sources& node) {
   one("glocal_edge_packets_held", "gauge", "Packets that wait for a decision.", counted.held_now);
   one("glocal_edge_packets_held_peak", "gauge", "The most that ever waited at once.", counted.held_peak);
   one("glocal_edge_flows", "gauge", "Flows in the exact-match table.", counted.flows_now);
+  one("glocal_edge_flows_dormant", "gauge", "Of these, silent TCP connections that give way when it is full.",
+      counted.flows_dormant);
   out.family("glocal_edge_flows_capacity", "gauge", "Flows the exact-match table has room for.");
   out.add({}, std::uint64_t{node.flow_capacity});
   one("glocal_edge_flows_installed_total", "counter", "Flows installed.", counted.flows_installed);

@@ -11,479 +11,45 @@ import argparse
 import collections
 import json
 import pathlib
-import random
-import subprocess
 import sys
 import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts" / "demo.d"))
 
-from churn_programs import ASKER, CALLER, ECHO, TCP_ECHO, TRANSLATOR, XTR  # noqa: E402
-from lab import GLOCAL, Failure, await_edges, eventually, glocal, glocal_json, in_host, run_directory, run_scenario, start_in_host, status_by_node  # noqa: E402
-
-CLUSTER = "churn"
-POLICIES = ("least-loaded", "round-robin", "weighted", "consistent", "lowest-latency", "locality", "combined")
-STORES = ("store1", "store2", "store3", "store4")
-HOMES = {"client": 1, "server": 2}  # the numbers of their networks
-SERVER = ("10.2.0.7", "2001:db8:2::7")
-IDLE_S = 20  # more than a round's outages
-# What a branch may ask of a flow, and to which of the server's addresses datagrams take it.
-BRANCHES = (({"protocol": "udp"}, SERVER), ({"protocol": "tcp"}, ()), ({"source": "10.1.0.0/25"}, SERVER[:1]),
-            ({"protocol": "udp", "destination": "2001:db8:2::/64", "destination_ports": [7]}, SERVER[1:]))
-
-# Lets no connection through that it has not seen begin. Its sequence numbers may be those of a moment ago, after a move.
-CONNTRACK = ["sysctl -qw net.netfilter.nf_conntrack_tcp_loose=0 net.netfilter.nf_conntrack_tcp_be_liberal=1",
-             "nft 'table inet strict { chain forward { type filter hook forward priority -1; meta l4proto tcp ct state invalid drop; }; }'"]
+from churn_cluster import CLUSTER, HOMES, IDLE_S, PROTOCOLS, SERVER, Churn, all_rows, chain_text, talk_to  # noqa: E402
+from churn_programs import ASKER, CALLER, ECHO, TCP_ECHO  # noqa: E402
+from lab import Failure, await_edges, eventually, glocal, glocal_json, in_host, run_scenario, start_in_host  # noqa: E402
 
 
-def vnf_class(number, dice, translator):
-    if dice.random() < 0.2:
-        return {"name": f"c{number}", "stateful": False, "driver": "process", "rewrites": True, "command": f"exec python3 {translator} {number}"}
-    if number > 0 and dice.random() < 0.2:  # it leaves no mark
-        return {"name": f"c{number}", "stateful": False, "driver": "memif", "setup": [f"{GLOCAL}-ddos-filter --rate 0"]}
-    rules = "; ".join(f"{ip} dscp {before} {ip} dscp set {before | 1 << number} accept" for ip in ("ip", "ip6") for before in range(16))
-    made = {"name": f"c{number}", "stateful": dice.random() < 0.5,
-            "setup": [f"nft 'table inet mark_ {{ chain forward {{ type filter hook forward priority 0; {rules}; }}; }}'"]}
-    if made["stateful"]:
-        made |= {"setup": made["setup"] + CONNTRACK, "transfer": {"export": "conntrack -L -o save", "import": "conntrack -R /dev/stdin"}}
-    elif dice.random() < 0.5:
-        made["when_down"] = "pass"
-    return made
+class Segments:
+    """What TCP's packets have crossed, as the hosts' kernels note it: a socket does not say, and gets none that has another address."""
 
+    def __init__(self):
+        self.known = {}  # the marks that each connection may have
+        marking = "; ".join(f"{ip} dscp {mark} meta mark set {mark}" for ip in ("ip", "ip6") for mark in range(16))
+        for host, (servers, clients) in ("server", ("dport", "sport")), ("client", ("sport", "dport")):
+            keys = {ip: f"{ip} saddr . tcp {clients} . meta mark" for ip in ("ip", "ip6")}
+            sets = " ".join(f"set of_{ip} {{ typeof {key}; flags dynamic; }};" for ip, key in keys.items())
+            noting = "; ".join(f"add @of_{ip} {{ {key} }}" for ip, key in keys.items())
+            in_host(host, "nft", f"table inet seen {{ {sets} chain note {{ {marking}; {noting}; meta mark set 0; }}; "
+                    f"chain input {{ type filter hook input priority 0; tcp {servers} 7 jump note; }}; }}")
 
-def prefixes_of(host):
-    return [f"10.{HOMES[host]}.0.0/24", f"2001:db8:{HOMES[host]}::/64"]
-
-
-def attachment(number, host, tenant):
-    return {"name": f"{host}s", "tenant": tenant, "gateway": [f"10.{number}.0.1/24", f"2001:db8:{number}::1/64"],
-            "host": {"name": host, "addresses": [f"10.{number}.0.7/24", f"2001:db8:{number}::7/64"]}}
-
-
-def chain_text(service):
-    return " ".join(each if isinstance(each, str) else f"({each['classes'][0]} for {' '.join(map(str, each['when'][0].values()))})" for each in service["chain"])
-
-
-class Churn:
-    """The cluster of a seed; the docstring of a step is what the report says of it."""
-
-    def __init__(self, seed, directory):
-        self.dice = dice = random.Random(seed)
-        self.directory = directory
-        self.edges = [f"e{number}" for number in range(1, dice.choice((1, 2, 3, 3, 4, 4)) + 1)]
-        (directory / "translator.py").write_text(TRANSLATOR)
-        self.classes = [vnf_class(number, dice, directory / "translator.py") for number in range(dice.randint(2, 4))]
-        self.instances = {f"{each['name']}-{number}": dice.choice(self.edges) for each in self.classes for number in range(dice.randint(1, 2))}
-        self.made = 10  # the MANO numbers its own from 1
-        self.scaled = set()  # the MANO's instances, with the edges they have been seen at
-        self.out = set()  # nodes that were out in this round
-        self.forgetful = set()  # instances that may have lost their state, or their flows, in this round
-        self.is_cold = False  # whether an edge that has decided flows has forgotten them, in this round
-        tenant = self.tenant = dice.choice((0, 7))
-        self.service = {"name": "all", "tenant": tenant, "match": [{"source": "10.1.0.0/24"}, {"source": "2001:db8:1::/64"}]}
-        self.draw_chain(self.service)
-        self.second = None  # for TCP, before the other
-        address, length = dice.choice((("172.{}.{}.{}", 30), ("fd00:{}:{}::{}", 64)))
-        underlay = {"routers": ["core", "spare"], "links": [{"between": ["core", "spare"], "subnet": f"{address.format(17, 0, 0)}/{length}"}]}
-        nodes, self.cafes = [], {}
-        self.in_site = dice.choice((None, None, None, *HOMES))  # the host that is behind a router of its own, and has no use for its cable
-        self.has_rewriting = any("rewrites" in each for each in self.classes)
-        if self.in_site == "server" and self.has_rewriting and len(self.edges) > 1:  # it would not know where to send its replies
-            self.in_site = "client"
-        for n, name in enumerate(self.edges, 1):
-            first, second = ({"router": router, "rloc": f"{address.format(net, n, 2)}/{length}", "gateway": address.format(net, n, 1)}
-                             for router, net in (("core", 16), ("spare", 17)))
-            self.cafes[f"cafe{n}"] = 10 + n
-            roaming = [prefix for host in HOMES if host != self.in_site for prefix in prefixes_of(host)]
-            nodes.append({"name": name, "roles": ["edge"], "control": f"10.255.0.{n}:7400", "lcores": dice.choice((1, 1, 2)),
-                          "underlay": first | ({"also": [second]} if dice.random() < 0.25 else {}),
-                          "attachments": [attachment(10 + n, f"cafe{n}", tenant) | {"roaming": roaming}]})
-        self.rlocs = {node["name"]: node["underlay"]["rloc"].partition("/")[0] for node in nodes} | {"site": address.format(17, 0, 1)}
-        for host, number in HOMES.items():
-            dice.choice(nodes)["attachments"].append(attachment(9 if host == self.in_site else number, host, tenant))
-        self.edge_of = {each["host"]["name"]: node["name"] for node in nodes for each in node["attachments"]}
-        self.deciders = {self.edge_of[self.host_of_decider()]}
-        self.places = {host: host for host in HOMES if host != self.in_site}  # whose cable each has
-        nodes += [{"name": name, "roles": ["store", "mano", "lisp"], "control": f"10.255.0.{n}:7400"} for n, name in enumerate(STORES, 21)]
-        store = dice.choice(({"slots": 8}, {"slots": 8, "register": {"etcd": "local"}}, {"backend": "etcd"}))
-        self.has_own_store = "backend" not in store
-        self.wipeable = STORES if "register" in store else STORES[1:]  # the first keeps the embedded register
-        self.file = self.write("churn.yaml", {
-            "cluster": CLUSTER, "management": "10.255.0.0/24", "underlay": underlay, "nodes": nodes,
-            "lisp": {"sites": [{"name": "site", "tenant": tenant, "prefixes": prefixes_of(self.in_site), "keys": [{"secret": "word"}]}] if self.in_site else []},
-            "flow": {"exact_match": dice.choice(("all", "services")), "idle_timeout": f"{IDLE_S}s"},
-            "store": {"lease_ttl": "3s"} | store, "vnf_classes": [each | {"tenants": [tenant]} for each in self.classes],
-            "instances": [{"name": name, "class": name[:2], "node": edge} for name, edge in self.instances.items()], "services": [self.service]})
-
-    def host_of_decider(self):
-        """A site sends to the edge of the destination."""
-        return "server" if self.in_site == "client" else "client"
-
-    def start_site(self):
-        self.xtr = talk_to("core", XTR, self.rlocs["site"], str(self.tenant), self.in_site)
-        self.xtr.stdout.readline()
-        home = HOMES[self.in_site]
-        in_host(self.in_site, "sh", "-ec", f"ip link set eth0 down; ip link set site up; ip address add 10.{home}.0.7/32 dev site; "
-                f"ip address add 2001:db8:{home}::7/128 dev site nodad; ip route add default dev site; ip -6 route add default dev site")
-        for prefix in prefixes_of(self.in_site):
-            glocal("lisp", "map", prefix, self.rlocs["site"], "--iid", self.tenant)
-        self.tell_site()
-
-    def tell_site(self):
-        for place in self.places.values() if self.in_site else ():
-            print(self.rlocs[self.edge_of[place]], file=self.xtr.stdin, flush=True)
-
-    def write(self, name, content):
-        (self.directory / name).write_text(json.dumps(content, indent=1))
-        return self.directory / name
-
-    def draw_chain(self, service):
-        names = [each["name"] for each in self.classes]
-        chain = self.dice.sample(names, self.dice.randint(1, len(names)))
-        service |= {"chain": [name if self.dice.random() < 0.75 else {"when": [self.dice.choice(BRANCHES)[0]], "classes": [name]} for name in chain],
-                    "policy": {"name": self.dice.choice(POLICIES)} | self.dice.choice(({}, {}, {"reuse": {"by": "pair", "for": "1s"}})),
-                    "affinity": self.dice.choice(("strict", "provisional"))}
-
-    def classes_to(self, address):
-        """Those that datagrams cross."""
-        taken = [[when] for when, addresses in BRANCHES if address in addresses]
-        return [each if isinstance(each, str) else each["classes"][0] for each in self.service["chain"] if isinstance(each, str) or each["when"] in taken]
-
-    def marks(self):
-        """All that a datagram may have, with the address that it goes to."""
-        found = set()
-        for address in SERVER:
-            marks = {0}
-            for name in filter(self.is_netns, self.classes_to(address)):
-                marks = {mark | 1 << int(name[1]) for mark in marks} | (marks if "when_down" in self.class_of(name) else set())
-            found |= {(address, mark) for mark in marks}
-        return found
-
-    def class_of(self, name):
-        return self.classes[int(name[1])]
-
-    def is_netns(self, name):
-        return self.class_of(name).get("driver") != "memif"
-
-    def any_instance(self):
-        return self.dice.choice(sorted(self.instances))
-
-    def is_out(self, node):
-        self.out.add(node)
-        self.forgetful |= {name for name, edge in self.instances.items() if edge == node and self.class_of(name)["stateful"]}
-
-    def all_forgetful(self):
-        eventually(self.list_instances, "the store answers", 60)
-        return self.forgetful | {name for name, edge in self.scaled if edge in self.out and self.class_of(name)["stateful"]}
-
-    def signal(self, node, name):
-        self.is_out(node)
-        pid = status_by_node()[node]["pid"]
-        in_host(node, "kill", f"-{name}", pid)
-        return pid
-
-    def await_back(self, node, pid):
-        eventually(lambda: (now := status_by_node()[node]).get("ready") and now["pid"] != pid, f"{node} is back", 60)
-
-    def kill(self):
-        """a node is killed"""
-        node = self.dice.choice((*self.edges, *self.edges, *STORES))
-        self.await_back(node, self.signal(node, "KILL"))
-        return node
-
-    def kill_without(self, node, files):
-        pid = self.signal(node, "STOP")
-        in_host(node, "sh", "-ec", f"cd {run_directory()}/{CLUSTER}; rm -r {files}; kill -KILL {pid}")
-        self.await_back(node, pid)
-        return node
-
-    def kill_cold(self):
-        """an edge is killed, and forgets its flows"""
-        edge = self.dice.choice(self.edges)
-        self.is_cold |= edge in self.deciders
-        return self.kill_without(edge, f"{edge}.flows*")
-
-    def wipe_store(self):
-        """a store node loses its disk"""
-        node = self.dice.choice(self.wipeable)
-        if not self.has_own_store:
-            return "not on etcd"
-        eventually(lambda: glocal("store", "status", check=False).returncode == 0, "all slots have their copies", 60)
-        return self.kill_without(node, f"{node}.store {node}.store-log")
-
-    def kill_stores(self):
-        """all store nodes are killed at once"""
-        pids = [status_by_node()[node]["pid"] for node in STORES]
-        in_host(STORES[0], "kill", "-KILL", *pids)
-        for node, pid in zip(STORES, pids):
-            self.await_back(node, pid)
-        return len(pids)
-
-    def kill_with_instances(self):
-        """an edge is killed, and its instances end meanwhile"""
-        edge = self.instances[self.any_instance()]
-        pid = self.signal(edge, "STOP")
-        for name in filter(self.is_netns, (name for name, where in self.instances.items() if where == edge)):
-            in_host(name, "ip", "link", "delete", "in")
-        in_host(edge, "kill", "-KILL", pid)
-        self.await_back(edge, pid)
-        self.await_instances()
-        return edge
-
-    def await_instances(self):
-        eventually(lambda: all(in_host(name, "ip", "link", "show", "in", check=False).returncode == 0 for name in filter(self.is_netns, self.instances))
-                   and all(each["phase"] == "running" for each in self.list_instances() if each["name"] in self.instances), "all instances run", 60)
-
-    def roam(self):
-        """a host roams"""
-        host = self.dice.choice(sorted(self.places))
-        old, new = self.places[host], self.dice.choice([each for each in (host, *self.cafes) if each not in self.places.values()] or [None])
-        if new is None:
-            return "nowhere"
-        self.places[host] = new
-        if host == self.host_of_decider():
-            self.deciders.add(self.edge_of[new])
-        home, there = HOMES[host], (HOMES | self.cafes)[new]
-        # The cable is its own or a cafe's, which gets it back afterwards.
-        shell = ["ip link set eth0 down; ip address flush eth0; ip link set eth0 name home" if old == host else f"ip link set eth0 netns {old}",
-                 "ip link set home name eth0" if new == host else f"nsenter --net=/run/netns/{new} ip link set eth0 netns $$",
-                 f"ip link set eth0 up; ip address add 10.{home}.0.7/32 dev eth0; ip address add 2001:db8:{home}::7/128 dev eth0 nodad",
-                 f"ip route add default via 10.{there}.0.1 dev eth0 onlink; ip route add default via 2001:db8:{there}::1 dev eth0 onlink"]
-        in_host(host, "sh", "-ec", "; ".join(shell))
-        for address, length in (f"10.{home}.0.7", 32), (f"2001:db8:{home}::7", 128):
-            eventually(lambda: self.is_known_at(host, address, length, new), f"{address} is known at {new}", 30)
-        self.tell_site()
-        return f"{host} to {new}"
-
-    def is_known_at(self, host, address, length, place):
-        # One that only listens is found by nobody. It says something when it comes, as any does.
-        in_host(host, "bash", "-c", f"echo > /dev/udp/{'2001:db8:99::1' if length == 128 else '10.99.0.1'}/9")
-        row = subprocess.run([GLOCAL, "get", "mappings", f"{self.tenant}/{address}/{length}", "--raw"], capture_output=True).stdout
-        return self.edge_of[place].encode() in row
-
-    def wait(self):
-        """what is not used is forgotten"""
-        time.sleep(IDLE_S + 1)
-        return f"{IDLE_S + 1} s"
-
-    def upgrade(self):
-        """a node is upgraded"""
-        node = self.dice.choice((*self.edges, *self.edges, *STORES))
-        eventually(lambda: status_by_node()[node].get("uptime_s", 0) > 2, f"{node} can be told from its next self")
-        began = time.monotonic()
-        self.signal(node, "USR2")
-        eventually(lambda: (now := status_by_node()[node]).get("ready") and now["uptime_s"] < time.monotonic() - began + 1, f"{node} is back", 60)
-        return node
-
-    def drain_store(self):
-        """a store node is drained, and comes back"""
-        node = self.dice.choice(STORES)
-        if not self.has_own_store:
-            return "not on etcd"
-        glocal("store", "drain", node, "--wait")
-        glocal("store", "drain", node, "--undo")  # its slots are on their way back during the next step
-        return node
-
-    def kill_cut_off(self):
-        """an edge is killed while it is cut off from the store"""
-        edge = self.dice.choice(self.edges)
-        in_host(edge, "ip", "link", "set", "mgmt0", "down")
-        self.signal(edge, "KILL")
-        time.sleep(4)
-        in_host(edge, "ip", "link", "set", "mgmt0", "up")
-        eventually(lambda: status_by_node()[edge].get("ready"), f"{edge} is back", 60)
-        return edge
-
-    def kill_actor(self, node=None):
-        """an actor is killed"""
-        node = node or self.dice.choice((*self.edges, *self.edges, *STORES))
-        actors = glocal_json("actors", "ls", "--node", node)["actors"]
-        supervisors = [each["id"] for each in actors if each["kind"] == "supervisor"]
-        names = sorted(each["name"] for each in actors if each["parent"] in supervisors)
-        name = self.dice.choice(names)
-        glocal("actors", "kill", name, "--node", node)
-        return f"{name} at {node}"
-
-    def pause(self):
-        """a node stands still"""
-        node, seconds = self.dice.choice((*self.edges, *STORES)), self.dice.choice((1, 5))
-        pid = self.signal(node, "STOP")
-        time.sleep(seconds)
-        in_host(node, "kill", "-CONT", pid)
-        return f"{node}, {seconds} s"
-
-    def cut(self):
-        """a link is down"""
-        edge, device, seconds = self.dice.choice(self.edges), self.dice.choice(("mgmt0", "underlay0")), self.dice.choice((1, 5))
-        if device == "underlay0":
-            self.is_out(edge)
-        in_host(edge, "ip", "link", "set", device, "down")
-        time.sleep(seconds)
-        killed = [self.kill_actor(self.dice.choice((edge, edge, None))) for _ in range(self.dice.randint(0, 2))]
-        in_host(edge, "ip", "link", "set", device, "up")
-        return f"{device} of {edge}, {seconds} s" + "".join(f", and {each} is killed" for each in killed)
-
-    def split(self):
-        """the underlay is split"""
-        one, seconds = self.dice.sample(self.edges, len(self.edges) // 2), self.dice.choice((1, 5))
-        if not one:
-            return "not between one edge"
-        for edge in self.edges:
-            self.is_out(edge)
-        ip = "ip6" if ":" in self.rlocs["site"] else "ip"
-        here, there = ("{ " + ", ".join(self.rlocs[edge] for edge in self.edges if (edge in one) == side) + " }" for side in (True, False))
-        in_host("core", "nft", f"table inet split {{ chain forward {{ type filter hook forward priority 0; "
-                f"{ip} saddr {here} {ip} daddr {there} drop; {ip} saddr {there} {ip} daddr {here} drop; }}; }}")
-        time.sleep(seconds)
-        in_host("core", "nft", "delete table inet split")
-        return f"{' and '.join(one)} from the others, {seconds} s"
-
-    def leave_behind(self):
-        """an edge hears nothing from the store"""
-        edge, everywhere, instances = self.dice.choice(self.edges), self.edges, self.instances
-        others = {name: where for name, where in instances.items() if where != edge}
-        if not others:
-            return "not the only one with instances"
-        lasting = {flow for flow in eventually(all_rows, "the store answers", 60) if flow.startswith("udp ") and flow.endswith(":7")}
-        in_host(edge, "ip", "link", "set", "mgmt0", "down")
-        began = time.monotonic()
-        self.edges, self.instances = [each for each in everywhere if each != edge], dict(others)
-        steps = [self.dice.choice((self.break_instance, self.break_instance, self.move, self.replace)) for _ in range(2)]
-        done = [f"{step.__doc__}: {step()}" for step in steps]
-        self.edges, self.instances = everywhere, {name: where for name, where in instances.items() if name not in others} | self.instances
-        in_host(edge, "ip", "link", "set", "mgmt0", "up")
-        self.is_cold |= time.monotonic() - began > IDLE_S * 0.75  # TCP's pauses may have outgrown it
-        # Its rows have gone with its lease. Until they are back, the flows of a host that roams are new ones.
-        eventually(lambda: lasting <= (all_rows() or {}).keys() and has_published(edge), f"{edge} has its rows again", 60)
-        return f"{edge}, while {', and '.join(done)}"
-
-    def break_instance(self):
-        """an instance stops forwarding"""
-        name = self.any_instance()
-        if not self.is_netns(name):
-            return self.kill_function(name)
-        if self.class_of(name)["stateful"]:
-            self.forgetful.add(name)
-        in_host(name, "ip", "link", "set", "out", "down")
-        eventually(lambda: ",UP" in in_host(name, "ip", "link", "show", "out", check=False).stdout, f"{name} is made anew", 60)
-        self.await_instances()
-        return name
-
-    def kill_function(self, name):
-        def process():
-            return record.read_text().split()[:1] if record.exists() else None
-
-        edge = self.instances[name]
-        record = pathlib.Path(run_directory(), CLUSTER, f"{edge}.vnfs", "memif", f"{name}.pid")
-        function, its_edge = eventually(process, f"{name} runs", 60), status_by_node()[edge]["pid"]
-        in_host(edge, "kill", "-KILL", *function)
-        eventually(lambda: process() and process() != function, f"{name} is made anew", 60)
-        if status_by_node()[edge].get("pid") != its_edge:
-            raise Failure(f"{name} took {edge} along")
-        self.await_instances()
-        return name
-
-    def move(self):
-        """an instance moves"""
-        name = self.any_instance()
-        edge = self.dice.choice([each for each in self.edges if each != self.instances[name]] or self.edges)
-        if edge != self.instances[name]:
-            glocal("vnf", "move", name, "--to", edge)
-        self.instances[name] = edge
-        return f"{name} to {edge}"
-
-    def replace(self):
-        """an instance is started, and one that keeps no state ends"""
-        old, edge = self.any_instance(), self.dice.choice(self.edges)
-        self.made += 1
-        new = f"{old[:2]}-{self.made}"
-        glocal("vnf", "start", new, "--class", old[:2], "--at", edge)
-        self.instances[new] = edge
-        if self.class_of(old)["stateful"]:
-            return f"{new} at {edge}"
-        glocal("vnf", "end", old)
-        del self.instances[old]
-        return f"{new} at {edge} for {old}"
-
-    def change(self):
-        """the service changes"""
-        return self.apply(self.service)
-
-    def apply(self, service):
-        self.draw_chain(service)
-        glocal("service", "apply", self.write("service.yaml", {"services": [service]}))
-        return chain_text(service)
-
-    def change_second(self):
-        """a second service takes TCP"""
-        if self.second and self.dice.random() < 0.5:
-            glocal("service", "rm", "tcp")
-            self.second = None
-            return "no more"
-        self.second = {"name": "tcp", "tenant": self.tenant, "priority": 1000, "match": [each | {"protocol": "tcp"} for each in self.service["match"]]}
-        return self.apply(self.second)
-
-    def change_class(self):
-        """a class that keeps no state is upgraded"""
-        chosen = self.dice.choice(self.classes)
-        if chosen["stateful"]:
-            return "none"
-        self.made += 1
-        if "command" in chosen:
-            chosen["command"] += " again"
-        else:
-            chosen["setup"] = [f"{GLOCAL}-ddos-filter --rate 0 --sources {1024 + self.made}"] if "driver" in chosen else [*chosen["setup"], "true"]
-        self.apply_class(chosen)
-
-        def is_done():
-            members = [each for each in self.list_instances() if each["class"] == chosen["name"]]
-            return len(members) == 1 or not any(each["outdated"] for each in members)
-
-        eventually(is_done, f"those of {chosen['name']} are made anew", 90)
-        self.await_instances()
-        return chosen["name"]
-
-    def apply_class(self, chosen):
-        glocal("service", "apply", self.write("class.yaml", {"vnf_classes": [chosen | {"tenants": [self.tenant]}]}))
-
-    def scale(self):
-        """a class scales"""
-        chosen = self.dice.choice(self.classes)
-        named = sum(name[:2] == chosen["name"] for name in self.instances)
-        wanted = named + (0 if chosen.get("scale", {}).get("min", 0) > named else self.dice.randint(1, 2))
-        chosen["scale"] = {"min": wanted, "max": wanted}
-        self.apply_class(chosen)
-        # One that keeps state goes when its flows have ended, and these do not.
-        eventually(lambda: sum(each["class"] == chosen["name"] and each["phase"] == "running" for each in self.list_instances()) == wanted,
-                   f"{wanted} of {chosen['name']} run", 90)
-        return f"{chosen['name']} to {wanted}"
-
-    def list_instances(self):
-        listed = glocal_json("vnf", "instances")["instances"]
-        self.scaled |= {(each["name"], each["node"]) for each in listed if each["made_for_scale"]}
-        return listed
-
-
-def talk_to(host, program, *arguments, settings=()):
-    return subprocess.Popen([GLOCAL, "exec", host, "--", "env", *settings, "/usr/bin/python3", "-c", program, *arguments], stdin=subprocess.PIPE,
-                            stdout=subprocess.PIPE, text=True)
+    def astray(self, connections, marks):
+        """Those of the connections that ever had other marks than there were, by the server's address, when they were new; or two sources."""
+        seen = collections.defaultdict(list)
+        for host in HOMES:
+            for each in json.loads(in_host(host, "nft", "-j", "list", "table", "inet", "seen").stdout)["nftables"]:
+                for source, port, mark in (element["concat"] for element in each.get("set", {}).get("elem", [])):
+                    seen[SERVER[":" in source], port].append((host, source, mark))
+        self.known = {flow: self.known.get(flow) or set(marks[SERVER["[" in flow]]) for flow in connections}
+        packets = {flow: seen[SERVER["[" in flow], int(flow.split()[1].rpartition(":")[2])] for flow in connections}
+        return [(flow, f"{its}, not {self.known[flow]}") for flow, its in packets.items()
+                if {mark for _, _, mark in its} - self.known[flow] or len({(host, source) for host, source, _ in its}) != len(HOMES)]
 
 
 def hears_all(edge):
     shown = glocal("actors", "show", f"edge/{edge}/links", "--node", edge, "-o", "json", check=False)
     return shown.returncode == 0 and "does not answer" not in json.loads(shown.stdout)["actors"][0]["state"].values()
-
-
-def has_published(edge):
-    actors = glocal_json("actors", "ls", "--node", edge)["actors"]
-    shown = (glocal_json("actors", "show", each["name"], "--node", edge)["actors"][0] for each in actors if each["kind"] == "service module")
-    return all(each["state"].get("unpublished") == "0" for each in shown)
-
-
-def all_rows():
-    """Paths by flow; None while the store does not say."""
-    listed = glocal("flow", "ls", "-o", "json", check=False)
-    return {each["tuple"]: each["path"] for each in json.loads(listed.stdout)["flows"]} if listed.returncode == 0 else None
 
 
 def rows_of(datagram_flows, connections):
@@ -514,6 +80,7 @@ def scenario(report, directory, seed, rounds):
     for host in churn.places:
         if churn.dice.random() < 0.5:
             in_host(host, "ethtool", "-K", "eth0", "tx", "on", "sg", "on", "tso", "on")
+    segments = Segments()
     for program in ECHO, TCP_ECHO:
         start_in_host("server", "/usr/bin/python3", "-c", program, *SERVER).stdout.readline()
     # Behind a function that rewrites, an edge learns of a flow only from its initiator's packets.
@@ -526,14 +93,16 @@ def scenario(report, directory, seed, rounds):
         began = time.monotonic()
         # Until then a path that is just beginning may yet be led past an edge that is back.
         eventually(lambda: all(map(hears_all, churn.edges)), f"{what}: all edges answer", 30)
-        marks = {address: [mark for to, mark in chains if to == address] for address in SERVER}
-        print(json.dumps({"end": not left, "cold": churn.is_cold, "marks": marks}), file=asker.stdin, flush=True)
+        marks = {protocol: {address: [mark for *of, mark in chains if of == [protocol, address]] for address in SERVER} for protocol in PROTOCOLS}
+        print(json.dumps({"end": not left, "cold": churn.is_cold, "marks": marks["udp"]}), file=asker.stdin, flush=True)
         seen = json.loads(asker.stdout.readline())
         if seen["silent"] or seen["wrong"]:
             fail(json.dumps(seen))
         forgetful = churn.all_forgetful()
         print(json.dumps([flow for flow, path in rows.items() if churn.is_cold or forgetful & set(paths[path])]), file=caller.stdin, flush=True)
         connections = json.loads(caller.stdout.readline() or fail("no connection can be made"))
+        if astray := segments.astray(connections, marks["tcp"]):
+            fail(f"astray: {[f'{flow} on {rows.get(flow)} {paths.get(rows.get(flow))}: {how}' for flow, how in astray]}")
         if broken := [f"{flow} on {rows.get(flow)} {paths.get(rows.get(flow))}" for flow, goes_on in connections.items() if not goes_on]:
             fail(f"broken: {broken}")
         before, rows = rows, eventually(lambda: rows_of(seen["flows"], connections), f"{what}: each flow has its row in the store", 30)

@@ -83,32 +83,35 @@ server = Server(("::", 7), Echo)
 print(flush=True)
 server.serve_forever()
 """
-# Talks on all of its connections all the time. At a line with a list of connections it gives these up and begins others, and says which have not been
-# answered since. They have the names of `glocal flow ls`. With PROBES it also speaks when it has heard nothing for a second.
+# Talks on half of its connections all the time, and on the others once at each line. At a line with a list of connections it gives these up and begins
+# others, and says which have not been answered since. They have the names of `glocal flow ls`. With PROBES it speaks again when it has waited for an answer
+# for a second.
 CALLER = """
-import json, os, socket, sys, threading, time
+import itertools, json, os, socket, sys, threading, time
 answered = {}
-def talk(name, line):
+def talk(name, line, is_quiet):
     try:
         while wanted := answered.get(name):
-            line.sendall(bytes(3000))
-            if len(line.recv(3000, socket.MSG_WAITALL)) < 3000:
-                return
-            wanted.set()
+            if not (is_quiet and wanted.is_set()):
+                line.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, "PROBES" in os.environ)
+                line.sendall(bytes(3000))
+                if len(line.recv(3000, socket.MSG_WAITALL)) < 3000:
+                    return
+                line.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, False)
+                wanted.set()
             time.sleep(0.05)
     except OSError:
         pass
 for order in sys.stdin:
     answered = {name: threading.Event() for name in answered if name not in json.loads(order)}
-    for address in sys.argv[1:] * 2:
+    for address, is_quiet in itertools.product(sys.argv[1:], (False, True)):
         line = socket.create_connection((address, 7), 40)
         line.settimeout(None)
-        line.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, "PROBES" in os.environ)
         for option, value in (socket.TCP_KEEPIDLE, 1), (socket.TCP_KEEPINTVL, 1), (socket.TCP_KEEPCNT, 127):
             line.setsockopt(socket.IPPROTO_TCP, option, value)
         name = "tcp " + " > ".join(f"[{host}]:{port}" if ":" in host else f"{host}:{port}" for host, port, *_ in (line.getsockname(), line.getpeername()))
         answered[name] = threading.Event()
-        threading.Thread(target=talk, args=(name, line), daemon=True).start()
+        threading.Thread(target=talk, args=(name, line, is_quiet), daemon=True).start()
     deadline = time.monotonic() + 60
     print(json.dumps({name: event.wait(deadline - time.monotonic()) for name, event in answered.items()}), flush=True)
 """

@@ -74,8 +74,8 @@ switch_config bench::small() {
   return config;
 }
 
-bench::bench(const switch_config& config, lcore_channel::sizes rings)
-    : channel{rings, [] {}, [] {}}, edge{config, channel, now_ns} {}
+bench::bench(const switch_config& config, lcore_channel::sizes rings, std::uint64_t at_ns)
+    : now_ns{at_ns}, channel{rings, [] {}, [] {}}, edge{config, channel, now_ns} {}
 
 bench::~bench() {
   edge.shut_down(sink);

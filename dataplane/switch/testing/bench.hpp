@@ -44,7 +44,10 @@ private:
 
 class bench {
 public:
-  explicit bench(const switch_config& config = small(), lcore_channel::sizes rings = {});
+  static constexpr std::uint64_t start_ns = 1'000'000'000;
+
+  explicit bench(const switch_config& config = small(), lcore_channel::sizes rings = {},
+                 std::uint64_t at_ns = start_ns);
   /// Aborts when a buffer was lost, so that no test can forget to look.
   ~bench();
 
@@ -72,7 +75,7 @@ public:
   /// Reasons under which something was dropped since the last call: "spoofed_source 2, ttl_expired 1", or "none".
   [[nodiscard]] std::string new_drops();
 
-  std::uint64_t now_ns = 1'000'000'000;
+  std::uint64_t now_ns;
   lcore_channel channel;
   edge_switch edge;
   recording_sink sink;

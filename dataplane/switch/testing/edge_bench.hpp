@@ -18,7 +18,8 @@ constexpr std::uint32_t path = 100;
 constexpr const char* another_edge = "192.0.3.1";
 
 struct edge : bench {
-  explicit edge(const switch_config& config = small(), lcore_channel::sizes rings = {}) : bench{config, rings} {
+  explicit edge(const switch_config& config = small(), lcore_channel::sizes rings = {}, std::uint64_t at_ns = start_ns)
+      : bench{config, rings, at_ns} {
     order(add_port{attachment(host, "10.1.0.1/16")});
     order(add_port{underlay(under, "192.0.1.1/24", "192.0.1.254")});
     order(add_port{arm(in_arm, port_kind::vnf_in, "169.254.1.1/30", "169.254.1.2")});
