@@ -126,6 +126,24 @@ TEST_CASE("a dormant connection counts at its function, until its path leads els
   CHECK(flows_of(it) == 0);
 }
 
+TEST_CASE("a site's connection lies dormant although no reply was seen, and a site's scan does not") {
+  edge it;
+  auto site = remote_route("203.0.113.0/24", "192.0.9.9");
+  site.behind = far_end::site;
+  it.order(set_mappings{eid_table::make({local_route("10.1.0.0/16", host), site}).value()});
+  it.order(set_path{elsewhere()});
+  const auto from_site = [&](std::uint16_t port, std::uint8_t flags) {
+    it.receive(under, from_overlay(reply(port, flags).build(), at_step(path, 254)));
+  };
+  from_site(1, tcp_flag::syn);
+  from_site(1, tcp_flag::ack);
+  from_site(2, tcp_flag::syn);
+  from_site(3, tcp_flag::ack);
+  it.advance(10min);
+  CHECK(flows_of(it) == 1);
+  CHECK(dormant(it) == 1);
+}
+
 TEST_CASE("dormant connections give way to new flows, but not one that has spoken again") {
   auto config = bench::small();
   config.flows = 16;

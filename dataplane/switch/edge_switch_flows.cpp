@@ -63,8 +63,13 @@ void edge_switch::follow_connection(std::uint32_t index, std::uint8_t tcp_flags,
     used.tcp_state |= flow::both_closed;
   else if ((tcp_flags & tcp_flag::fin) != 0)
     used.tcp_state |= static_cast<std::uint8_t>(flow::sent_fin << static_cast<unsigned>(way));
-  else if (may_begin_connection(ip_protocol::tcp, tcp_flags) && !used.is_established())
-    used.tcp_state = 0; // the tuple is used again (RFC 9293 section 3.6.1)
+  else if (may_begin_connection(ip_protocol::tcp, tcp_flags) && !used.is_established()) {
+    // The tuple may be used again (RFC 9293 section 3.6.1). Replies to a site leave by the edge of the first function,
+    // and behind one that rewrites they are not seen here: its own acknowledgement has to do.
+    const auto* initiator = used.eid_generation == eid_generation_ ? used.routes[1] : nullptr;
+    const bool is_of_site = initiator != nullptr && initiator->is_site();
+    used.tcp_state = is_of_site ? flow::sent_ack << static_cast<unsigned>(direction::reverse) : 0;
+  }
   if (used.is_closed() && !was_closed)
     flows_.schedule(index, now_ns_ + nanoseconds(config_.closed_linger));
 }
