@@ -1,7 +1,8 @@
 #pragma once
-// Whose flows take the room that no eviction gets back: those that wait for a decision, or that this edge owns. They
-// are *kept*. A port may have kept flows in proportion to the room that is left, and a source in proportion to what its
-// port may still take: however many scan, there is room for who does not, and who is alone gets 86 % of the table.
+// Whose flows take the room that no eviction gets back: those that wait for a decision, or that this edge owns and that
+// are not dormant. They are *kept*. A port may have kept flows in proportion to the room that is left, and a source in
+// proportion to what its port may still take: however many scan, there is room for who does not, and who is alone gets
+// 86 % of the table.
 //
 // A source is an IPv4 address or an IPv6 /64. It adds to two counters that a keyed hash picks, and the lower one
 // counts: so one source in 16 million shares a scanner's lot.

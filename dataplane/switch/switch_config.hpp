@@ -77,8 +77,7 @@ struct switch_config {
     /// Ends a dormant connection, or nothing: its packets are dropped or, by EID, forwarded without an entry.
     refuse,
     /// Ends one that nobody decided, or a dormant one (flow_table::find_victim): scans before connections, the longest
-    /// unused before
-    /// others.
+    /// unused before others.
     oldest
   };
   /// Traffic of no service gets entries as well. Without, each of its packets is classified again: right where the
