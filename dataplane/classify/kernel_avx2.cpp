@@ -1,6 +1,7 @@
 // The kernel for AVX2 (compiled with -mavx2 -mbmi2): one rule of IPv4 is one vector. Once with PEXT, once without for
 // processors that have it in microcode only (AMD before Zen 3: some 250 cycles).
 
+#include "base/prefetch.hpp"
 #include "dataplane/classify/leaf_marks.hpp"
 #include "dataplane/classify/lookup_kernel.hpp"
 
@@ -107,7 +108,7 @@ public:
     const four_words offsets{offset_of(items)};
 #pragma GCC unroll 4
     for (const auto offset : offsets.word)
-      prefetch(arena_ + offset + 64 * line);
+      prefetch_line(arena_ + offset + 64 * line);
   }
   [[gnu::always_inline]] void ask_for_rest(__m256i items) const noexcept {
     ask_for(items, 0);

@@ -1,6 +1,7 @@
 // The kernel for AVX-512 (compiled with -mavx512f -mavx512bw -mavx512vl -mbmi2): the two rules of a line of IPv4 are
 // one vector, and so is one rule of IPv6.
 
+#include "base/prefetch.hpp"
 #include "dataplane/classify/leaf_marks.hpp"
 #include "dataplane/classify/lookup_kernel.hpp"
 
@@ -16,35 +17,232 @@ namespace {
 
 #include "dataplane/classify/lookup_kernel.ipp"
 
+constexpr std::uint64_t class_mask = 0xffffULL << payload::class_shift,
+                        info_bits = entry::info_mask << entry::info_shift;
+
+__m512i pair(const void* first, const void* second) noexcept {
+  const auto low = _mm512_castsi256_si512(_mm256_load_si256(static_cast<const __m256i*>(first)));
+  return _mm512_inserti64x4(low, _mm256_load_si256(static_cast<const __m256i*>(second)), 1);
+}
+
+__m512i all(std::uint64_t bits) noexcept {
+  return _mm512_set1_epi64(static_cast<long long>(bits));
+}
+
+/// Appends those of eight items. Not compressed to memory: that is microcode on Zen 4 and 5.
+void append(work_list& list, __mmask8 which, __m512i items) noexcept {
+  _mm512_storeu_si512(list.item + list.count, _mm512_maskz_compress_epi64(which, items));
+  list.count += static_cast<unsigned>(std::popcount(unsigned{which}));
+}
+/// The words of a vector, by way of memory: to take them out of the register is twice as many operations.
+struct eight_words {
+  explicit eight_words(__m512i of) noexcept {
+    _mm512_store_si512(word, of);
+    asm("" : "+m"(word));
+  }
+  alignas(64) std::uint64_t word[8];
+};
+
+/// Asks for a line at each of eight offsets.
+void prefetch_all(const std::byte* arena, __m512i offsets) noexcept {
+  const eight_words at{offsets};
+#pragma GCC unroll 8
+  for (const auto one : at.word)
+    prefetch_line(arena + one);
+}
+
+/// match_two() for eight leaves of IPv4. Has copies of what it needs of the burst: they would be read again after each
+/// store.
+class eight_leaves {
+public:
+  explicit eight_leaves(const burst<4>& of) noexcept
+      : arena_{of.arena},
+        templates_{of.templates}, keys_{reinterpret_cast<const std::byte*>(of.keys)}, live_{all(1ULL << of.live_bit)} {}
+
+  struct outcome {
+    __m512i rank, second_payload;
+    /// Where neither rule matches and there are more; `rest` is the item of these.
+    __mmask8 has_more;
+    __m512i rest;
+  };
+
+  [[gnu::always_inline]] outcome match(__m512i items) const noexcept {
+    const auto offset = offset_of(items);
+    // A single rule is compared with twice: what lies behind it is another line's.
+    const eight_words first{offset},
+        second{_mm512_mask_add_epi64(offset, has_more_than(items, 1), offset, all(sizeof(packed_v4)))},
+        key{_mm512_srli_epi64(items, packet_shift) << 5};
+    __m512i of[8];
+#pragma GCC unroll 8
+    for (std::size_t k = 0; k < 8; ++k)
+      of[k] = difference(keys_ + key.word[k], arena_ + first.word[k], arena_ + second.word[k]);
+    const auto low = fold(fold_words(of[0], of[1]), fold_words(of[2], of[3]));
+    const auto high = fold(fold_words(of[4], of[5]), fold_words(of[6], of[7]));
+    const auto differs_1 = _mm512_shuffle_i64x2(low.differs, high.differs, 0x88),
+               differs_2 = _mm512_shuffle_i64x2(low.differs, high.differs, 0xdd);
+    const auto rule_1 = _mm512_shuffle_i64x2(low.payloads, high.payloads, 0x88),
+               rule_2 = _mm512_shuffle_i64x2(low.payloads, high.payloads, 0xdd);
+    const auto hit_1 = _mm512_mask_test_epi64_mask(_mm512_testn_epi64_mask(differs_1, differs_1), rule_1, live_);
+    const auto hit_2 = _mm512_mask_test_epi64_mask(_mm512_testn_epi64_mask(differs_2, differs_2), rule_2, live_);
+    return {_mm512_mask_mov_epi64(_mm512_maskz_mov_epi64(hit_2, rule_2), hit_1, rule_1) & all(payload::rank_mask),
+            rule_2, static_cast<__mmask8>(has_more_than(items, 2) & ~(hit_1 | hit_2)),
+            items + all(2 - (2ULL << entry::info_shift))};
+  }
+
+  /// Asks for the next line of those leaves, and for the one behind where they have it.
+  [[gnu::always_inline]] void ask_for_rest(__mmask8 which, __m512i rest) const noexcept {
+    prefetch_all(arena_, _mm512_maskz_mov_epi64(which, offset_of(rest)));
+    prefetch_all(arena_, _mm512_maskz_add_epi64(which & has_more_than(rest, 2), offset_of(rest), all(64)));
+  }
+
+private:
+  struct folded {
+    __m512i differs, payloads;
+  };
+
+  static __m512i offset_of(__m512i items) noexcept {
+    return _mm512_mul_epu32(items, all(sizeof(packed_v4)));
+  }
+  static __mmask8 has_more_than(__m512i items, std::uint64_t rules) noexcept {
+    return _mm512_cmpgt_epu64_mask(items & all(info_bits), all(rules << entry::info_shift));
+  }
+
+  /// For each rule three words that are 0 where it matches (see isa::lanes), and its payload, since a packet has none.
+  __m512i difference(const std::byte* key, const std::byte* first, const std::byte* second) const noexcept {
+    const auto packet = _mm512_broadcast_i64x4(_mm256_load_si256(reinterpret_cast<const __m256i*>(key)));
+    const auto mask = pair(templates_ + payload::template_of(load_payload<4>(first)),
+                           templates_ + payload::template_of(load_payload<4>(second)));
+    const auto rules = pair(first, second);
+    return _mm512_mask_max_epu16(rules, 0x0f00'0f00, rules, packet) ^ (packet & mask);
+  }
+  /// Of two leaves. Each half is about one rule of both: in `differs` the words to be joined, in `payloads` at its end.
+  static folded fold_words(__m512i one, __m512i two) noexcept {
+    const auto even = _mm512_unpacklo_epi64(one, two), odd = _mm512_unpackhi_epi64(one, two);
+    return {_mm512_mask_or_epi64(even, 0x33, even, odd), odd};
+  }
+  /// Of four leaves, a quarter each for: the first rules of two, their second rules, and the same of the other two.
+  static folded fold(const folded& one, const folded& two) noexcept {
+    return {_mm512_shuffle_i64x2(one.differs, two.differs, 0x88) | _mm512_shuffle_i64x2(one.differs, two.differs, 0xdd),
+            _mm512_shuffle_i64x2(one.payloads, two.payloads, 0xdd)};
+  }
+
+  const std::byte* arena_;
+  const packed_v4* templates_;
+  const std::byte* keys_;
+  __m512i live_;
+};
+
+/// settle() of eight, one by one: the same packet may be there twice. Ties, which are rare, are looked for without a
+/// branch for each, and then all eight are done again (acl1 grown to 100,000 rules: 58 to 65 M lookups/s).
+template <bool Exact>
+void settle_eight(burst<4>& of, const eight_words& packets, const eight_words& ranks) noexcept {
+  std::uint64_t before[8], ties = 0;
+#pragma GCC unroll 8
+  for (std::size_t k = 0; k < 8; ++k) {
+    const auto old = before[k] = of.best[packets.word[k]];
+    of.best[packets.word[k]] = std::max(ranks.word[k], old);
+    if constexpr (!Exact)
+      ties |= static_cast<std::uint64_t>((ranks.word[k] ^ old) >> payload::class_shift == 0) & (ranks.word[k] != 0);
+  }
+  if (Exact || ties == 0) [[likely]]
+    return;
+  for (std::size_t k = 8; k-- > 0;)
+    of.best[packets.word[k]] = before[k];
+  for (std::size_t k = 0; k < 8; ++k)
+    (void)of.settle<false>(packets.word[k], ranks.word[k]);
+}
+
+/// As compare_one_by_one().
+template <bool Exact>
+void compare_by_eights(burst<4>& of, work_list& leaves) noexcept {
+  const eight_leaves rules{of};
+  const auto count = std::exchange(leaves.count, 0);
+  _mm512_storeu_si512(leaves.item + count, _mm512_setzero_si512());
+  for (std::size_t i = 0; i < count; i += 8) {
+    const auto items = _mm512_loadu_si512(leaves.item + i);
+    const eight_words packets{_mm512_srli_epi64(items, packet_shift)};
+    const auto found = rules.match(items);
+    settle_eight<Exact>(of, packets, eight_words{found.rank});
+    if (found.has_more == 0)
+      continue;
+    // Those behind rank lower than the second: when that can't win, nothing behind can.
+    const auto best = _mm512_i64gather_epi64(_mm512_srli_epi64(items, packet_shift), of.best, 8) & all(class_mask);
+    const auto goes_on = _mm512_mask_cmpge_epu64_mask(found.has_more, found.second_payload, best);
+    append(leaves, goes_on, found.rest);
+    rules.ask_for_rest(goes_on, found.rest);
+  }
+}
+
+/// As stream_one_by_one().
+template <class Ask>
+[[gnu::noinline]] void stream_by_eights(burst<4>& of, const Ask& asks, work_list& entries,
+                                        pending_places& to) noexcept {
+  constexpr std::size_t ahead = 24; // 16 to 64 are as good among a million rules, and a little worse in the cache
+  const auto ask = asks;            // a copy stays in registers
+  const auto packets = of.packets;
+  const auto* arena = of.arena;
+  const bool is_cached = of.forest.is_cached;
+  const eight_leaves rules{of};
+  alignas(64) std::uint64_t words[max_classify_burst];
+  _mm512_storeu_si512(entries.item + packets, all(0));
+  const auto ask_eight = [&](std::size_t from) {
+    if (from + 8 <= packets) {
+#pragma GCC unroll 8
+      for (std::size_t k = 0; k < 8; ++k)
+        entries.item[from + k] = ask(from + k);
+    } else {
+      for (; from < packets; ++from)
+        entries.item[from] = ask(from);
+    }
+  };
+  // No gather: it is microcode. Only a leaf's first line: among a million rules each costs 10 ns, read or not.
+  const auto follow_eight = [&](std::size_t from) {
+#pragma GCC unroll 8
+    for (std::size_t k = 0; k < 8; ++k) {
+      const auto word = entry::load(reinterpret_cast<const std::uint64_t*>(arena) + (entries.item[from + k] >> 8));
+      words[from + k] = word;
+      prefetch_line(arena + std::uint64_t{entry::base(word)} * sizeof(packed_v4));
+    }
+  };
+  // Each packet has a leaf: one without rules where its entry leads elsewhere.
+  const auto compare_eight = [&](std::size_t from) {
+    const auto word = _mm512_load_si512(words + from);
+    const auto packet = _mm512_loadu_si512(entries.item + from) & all(0xff);
+    const auto item = (word & all(entry::place_mask)) | packet << packet_shift;
+    append(to.nodes, _mm512_test_epi64_mask(word, all(entry::is_node)), item);
+    append(to.marked, _mm512_test_epi64_mask(word, all(entry::is_marked)), item);
+    const auto found = rules.match(_mm512_maskz_mov_epi64(_mm512_testn_epi64_mask(word, all(entry::kind_mask)), item));
+    _mm512_storeu_si512(of.best + from, found.rank);
+    append(to.leaves, found.has_more, found.rest);
+    if (!is_cached)
+      rules.ask_for_rest(found.has_more, found.rest);
+  };
+  for (std::size_t i = 0; i < packets + 2 * ahead; i += 8) {
+    if (i < packets)
+      ask_eight(i);
+    if (i >= ahead && i - ahead < packets)
+      follow_eight(i - ahead);
+    if (i >= 2 * ahead)
+      compare_eight(i - 2 * ahead);
+  }
+}
+
 struct isa {
-  /// Its steps take eight packets at a time.
-  static constexpr bool streams_root = false;
+  static constexpr bool streams_root = true;
+
+  template <std::size_t Words, class Ask>
+  static void stream(burst<Words>& of, const Ask& ask, work_list& entries, pending_places& to) noexcept {
+    if constexpr (Words == 4)
+      stream_by_eights(of, ask, entries, to);
+    else
+      stream_one_by_one<Words, isa>(of, ask, entries, to);
+  }
 
   static std::uint64_t extract(std::uint64_t value, std::uint64_t mask) noexcept { return _pext_u64(value, mask); }
 
   /// A bit for each lane that matches; the comparison is that of kernel_avx2.cpp.
   static __mmask32 lanes(__m512i rule, __m512i ports, __m512i packet, __m512i mask) noexcept {
     return _mm512_cmpeq_epi16_mask(_mm512_max_epu16(rule, ports), _mm512_and_si512(packet, mask));
-  }
-  static __m512i pair(const void* first, const void* second) noexcept {
-    const auto low = _mm512_castsi256_si512(_mm256_load_si256(static_cast<const __m256i*>(first)));
-    return _mm512_inserti64x4(low, _mm256_load_si256(static_cast<const __m256i*>(second)), 1);
-  }
-
-  static __m512i all(std::uint64_t bits) noexcept { return _mm512_set1_epi64(static_cast<long long>(bits)); }
-
-  /// Appends those of eight items. Not compressed to memory: that is microcode on Zen 4 and 5.
-  static void append(work_list& list, __mmask8 which, __m512i items) noexcept {
-    _mm512_storeu_si512(list.item + list.count, _mm512_maskz_compress_epi64(which, items));
-    list.count += static_cast<unsigned>(std::popcount(unsigned{which}));
-  }
-  /// Asks for a line at each of eight offsets.
-  static void prefetch_all(const std::byte* arena, __m512i offsets) noexcept {
-    alignas(64) std::uint64_t at[8];
-    _mm512_store_si512(at, offsets);
-#pragma GCC unroll 8
-    for (const auto one : at)
-      prefetch(arena + one);
   }
 
   /// steps_one_by_one::choose(), eight packets at a time.
@@ -93,122 +291,10 @@ struct isa {
   template <std::size_t Words, bool Exact>
   static void compare(burst<Words>& of, work_list& leaves) noexcept {
     if constexpr (Words == 4)
-      compare_eight<Exact>(of, leaves);
+      compare_by_eights<Exact>(of, leaves);
     else
       compare_one_by_one<Words, isa, Exact>(of, leaves);
   }
-
-  /// compare_one_by_one() in three passes: rules leaf by leaf, then what follows from it for eight leaves at a time.
-  /// A vector load of what narrow stores wrote a moment ago waits for them, so each pass ends before the next reads
-  /// (acl1, 1,000 rules: a fifth of all time).
-  template <bool Exact>
-  static void compare_eight(burst<4>& of, work_list& leaves) noexcept {
-    _mm512_storeu_si512(leaves.item + leaves.count, _mm512_setzero_si512());
-    const auto count = leaves.count;
-    compared_leaves seen;
-    for (std::size_t i = 0; i < count; i += 8)
-      compare_rules(of, leaves.item + i, seen, i);
-    const auto live = all(1ULL << of.live_bit);
-    unsigned any_has_more = 0;
-    for (std::size_t i = 0; i < count; i += 8) {
-      const auto item = _mm512_loadu_si512(leaves.item + i);
-      const auto lanes_of = _mm256_load_si256(reinterpret_cast<const __m256i*>(seen.differing + i));
-      const auto rule_1 = _mm512_load_si512(seen.payload_1 + i), rule_2 = _mm512_load_si512(seen.payload_2 + i);
-      const auto hit_1 =
-          _mm512_mask_test_epi64_mask(_mm256_testn_epi32_mask(lanes_of, _mm256_set1_epi32(0x0fff)), rule_1, live);
-      const auto hit_2 =
-          _mm512_mask_test_epi64_mask(_mm256_testn_epi32_mask(lanes_of, _mm256_set1_epi32(0x0fff'0000)), rule_2, live);
-      const auto winner = _mm512_mask_mov_epi64(_mm512_maskz_mov_epi64(hit_2, rule_2), hit_1, rule_1);
-      const auto left = _mm512_and_si512(item, all(info_bits));
-      const auto has_more =
-          _mm512_mask_cmpgt_epu64_mask(static_cast<__mmask8>(~(hit_1 | hit_2)), left, all(2ULL << entry::info_shift));
-      seen.has_more[i / 8] = has_more;
-      any_has_more |= has_more;
-      alignas(64) std::uint64_t packet_at[8], ranks[8];
-      _mm512_store_si512(packet_at, _mm512_srli_epi64(item, packet_shift));
-      _mm512_store_si512(ranks, _mm512_and_si512(winner, all(payload::rank_mask)));
-      settle_eight<Exact>(of, packet_at, ranks);
-    }
-    leaves.count = 0;
-    if (any_has_more == 0)
-      return;
-    for (std::size_t i = 0; i < count; i += 8) {
-      if (seen.has_more[i / 8] == 0)
-        continue;
-      // Those behind rank lower than the second: when that can't win, nothing behind can.
-      const auto item = _mm512_loadu_si512(leaves.item + i);
-      const auto best =
-          _mm512_and_si512(_mm512_i64gather_epi64(_mm512_srli_epi64(item, packet_shift), of.best, 8), all(class_mask));
-      const auto goes_on =
-          _mm512_mask_cmpge_epu64_mask(seen.has_more[i / 8], _mm512_load_si512(seen.payload_2 + i), best);
-      const auto next = _mm512_add_epi64(item, all(2 - (2ULL << entry::info_shift)));
-      append(leaves, goes_on, next);
-      const auto line = _mm512_maskz_slli_epi64(goes_on, _mm512_and_si512(next, all(0xffff'ffff)), 5);
-      prefetch_all(of.arena, line);
-      if (!of.forest.is_cached)
-        prefetch_all(of.arena + 64, line);
-    }
-  }
-
-  /// settle() of eight, one by one: the same packet may be there twice. Ties, which are rare, are looked for without a
-  /// branch for each, and then all eight are done again (acl1 grown to 100,000 rules: 58 to 65 M lookups/s).
-  template <bool Exact>
-  static void settle_eight(burst<4>& of, const std::uint64_t (&packets)[8], const std::uint64_t (&ranks)[8]) noexcept {
-    std::uint64_t before[8], ties = 0;
-#pragma GCC unroll 8
-    for (std::size_t k = 0; k < 8; ++k) {
-      const auto old = before[k] = of.best[packets[k]];
-      of.best[packets[k]] = std::max(ranks[k], old);
-      if constexpr (!Exact)
-        ties |= static_cast<std::uint64_t>((ranks[k] ^ old) >> payload::class_shift == 0) & (ranks[k] != 0);
-    }
-    if (Exact || ties == 0) [[likely]]
-      return;
-    for (std::size_t k = 8; k-- > 0;)
-      of.best[packets[k]] = before[k];
-    for (std::size_t k = 0; k < 8; ++k)
-      (void)of.settle<false>(packets[k], ranks[k]);
-  }
-
-  struct compared_leaves {
-    alignas(64) std::uint64_t payload_1[list_capacity + 8], payload_2[list_capacity + 8];
-    /// Lanes of 16 bits in which the two rules differ from the packet.
-    alignas(64) std::uint32_t differing[list_capacity + 8];
-    __mmask8 has_more[list_capacity / 8 + 1];
-  };
-
-  /// The first two rules of eight leaves.
-  static void compare_rules(const burst<4>& of, const std::uint64_t* items, compared_leaves& out,
-                            std::size_t at) noexcept {
-    const auto* arena = of.arena;
-    const auto* templates = reinterpret_cast<const std::byte*>(of.templates);
-    const auto* keys = reinterpret_cast<const std::byte*>(of.keys);
-    const auto item = _mm512_loadu_si512(items);
-    const auto left = _mm512_and_si512(item, all(info_bits));
-    const auto first = _mm512_slli_epi64(_mm512_and_si512(item, all(0xffff'ffff)), 5);
-    // A single rule is compared with twice: what lies behind it is another line's.
-    const auto second =
-        _mm512_mask_add_epi64(first, _mm512_cmpgt_epu64_mask(left, all(1ULL << entry::info_shift)), first, all(32));
-    alignas(64) std::uint64_t packet_at[8], first_at[8], second_at[8];
-    _mm512_store_si512(packet_at, _mm512_srli_epi64(item, packet_shift));
-    _mm512_store_si512(first_at, first);
-    _mm512_store_si512(second_at, second);
-#pragma GCC unroll 8
-    for (std::size_t k = 0; k < 8; ++k) {
-      const auto *one = arena + first_at[k], *two = arena + second_at[k];
-      const auto payload_1 = out.payload_1[at + k] = load_payload<4>(one);
-      const auto payload_2 = out.payload_2[at + k] = load_payload<4>(two);
-      const auto mask = pair(templates + template_offset(payload_1), templates + template_offset(payload_2));
-      const auto key = _mm512_broadcast_i64x4(
-          _mm256_load_si256(reinterpret_cast<const __m256i*>(keys + packet_at[k] * sizeof(packed_v4))));
-      out.differing[at + k] = ~lanes(pair(one, two), _mm512_maskz_mov_epi64(0x44, key), key, mask);
-    }
-  }
-  static std::uint64_t template_offset(std::uint64_t payload) noexcept {
-    return payload::template_of(payload) * sizeof(packed_v4);
-  }
-  static constexpr std::uint64_t class_mask = 0xffffULL << payload::class_shift,
-                                 info_bits = entry::info_mask << entry::info_shift;
 
   template <std::size_t Words>
   struct key {

@@ -1,6 +1,7 @@
 // The kernel for any machine: words and lanes compared one by one. Its reads of rules are atomic, so that
 // ThreadSanitizer can judge the lookups that run beside updates.
 
+#include "base/prefetch.hpp"
 #include "dataplane/classify/leaf_marks.hpp"
 #include "dataplane/classify/lookup_kernel.hpp"
 
