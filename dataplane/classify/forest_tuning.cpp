@@ -74,6 +74,14 @@ std::uint32_t root_width_of(std::size_t rules) noexcept {
                                    max_root_width);
 }
 
+/// Bytes for a forest of `in_trees` of the rules. The others are shadowed, and leave it what they don't need.
+template <std::size_t Words>
+double room_for(const forest_limits& limits, std::span<const packed_words<Words>> rules, std::size_t in_trees) {
+  const auto of_each = limits.max_rule_bytes - outcome_bytes;
+  return of_each * static_cast<double>(in_trees) +
+         std::max(of_each - sizeof(packed_words<Words>), 0.0) * static_cast<double>(rules.size() - in_trees);
+}
+
 template <std::size_t Words>
 std::optional<forest_refusal> build(forest<Words>& out, std::span<const packed_words<Words>> rules,
                                     std::span<const std::uint32_t> order, const forest_options& options,
@@ -104,7 +112,7 @@ public:
   tuner(forest<Words>& scratch, std::span<const packed_words<Words>> rules, std::span<const rule_outcome> outcomes,
         bool exact_classes, const forest_limits& limits, std::size_t list_rules)
       : scratch_{scratch}, rules_{rules}, outcomes_{outcomes}, exact_classes_{exact_classes}, limits_{limits},
-        list_rules_{list_rules} {}
+        list_rules_{list_rules}, stands_for_{static_cast<double>(rules.size()) / static_cast<double>(list_rules)} {}
 
   /// `few` says which kinds of forests are worth a try on `many`. Both may be the same.
   void tune(std::span<const std::uint32_t> many, std::span<const std::uint32_t> few) {
@@ -131,6 +139,14 @@ public:
       consider([&](auto& one) { one.table_load = load * nearest; });
     for (const auto cost : {0.5, 2.0, 4.0})
       consider([&](auto& one) { one.leaf_cost = cost; });
+    // A bit more in the root takes entries and copies at once: more of one alone changes nothing.
+    // That takes half as much memory again, so it has to gain more than the sample's noise.
+    consider(
+        [&](auto& one) {
+          one.table_load *= 2;
+          one.max_copies *= 2;
+        },
+        1.03);
     for (const auto open : {0.001, 0.05, 0.2})
       consider([&](auto& one) { one.open_penalty = open; });
     for (const std::uint32_t width : {8u, 12u})
@@ -154,7 +170,8 @@ private:
 
   void try_on(std::span<const std::uint32_t> order) {
     order_ = order;
-    most_bytes_ = std::max((limits_.max_rule_bytes - outcome_bytes) * static_cast<double>(order.size()),
+    most_bytes_ = std::max(room_for(limits_, rules_, list_rules_) * static_cast<double>(order.size()) /
+                               static_cast<double>(list_rules_),
                            list_rules_ == order.size() ? double{cached_bytes} : 0);
     std::mt19937_64 random{1};
     packets_.clear();
@@ -165,13 +182,14 @@ private:
     }
   }
 
+  /// @param handicap a factor of its cost.
   template <class Change>
-  void consider(Change&& change) {
+  void consider(Change&& change, double handicap = 1) {
     auto one = ranking_.empty() ? forest_options{} : ranking_.front().options;
     change(one);
     // More copies than have room would only take time.
     one.max_copies = std::min(one.max_copies, std::max(1.2, most_bytes_ / static_cast<double>(order_.size()) / 16));
-    one.root_width = root_width_of(order_.size());
+    one.root_width = root_width_of(static_cast<std::size_t>(static_cast<double>(order_.size()) * stands_for_));
     // What takes too much memory is given up as it is built.
     auto limits = limits_;
     limits.max_bytes = std::min(limits.max_bytes, static_cast<std::size_t>(most_bytes_));
@@ -186,7 +204,7 @@ private:
     const auto bytes = scratch_.arena.bytes() + bytes_left_out;
     if (static_cast<double>(bytes) > 1.2 * most_bytes_)
       return;
-    const auto cost = cost_of(static_cast<double>(bytes));
+    const auto cost = handicap * cost_of(static_cast<double>(bytes));
     const auto at = std::lower_bound(ranking_.begin(), ranking_.end(), cost,
                                      [](const trial& left, double right) { return left.cost < right; });
     if (at == ranking_.end() || at->cost > cost)
@@ -210,7 +228,7 @@ private:
     const auto bytes = rule_bytes * static_cast<double>(list_rules_);
     // A fifth for 100 bytes a rule, twice that for what goes beyond: where so much buys less, others have more use for
     // the cache and the memory.
-    const auto rules = static_cast<double>(list_rules_);
+    const auto rules = static_cast<double>(rules_.size());
     const auto over = [&](double free) { return std::max(bytes - free, 0.0) / rules / 500; };
     const auto price = 1 + over(cached_bytes) + over(std::max(double{cached_bytes}, (100 - outcome_bytes) * rules));
     return price * (instructions_of(cost) + waiting_for(bytes) * static_cast<double>(cost.entries + cost.marks)) /
@@ -223,6 +241,8 @@ private:
   bool exact_classes_;
   const forest_limits& limits_;
   std::size_t list_rules_;
+  /// All rules over those that stand in trees.
+  double stands_for_;
 
   std::span<const std::uint32_t> order_;
   double most_bytes_ = 0;
@@ -268,8 +288,7 @@ std::optional<forest_refusal> grow_forest(forest<Words>& out, std::span<const pa
   all.tune(many.empty() ? order : many, few.empty() ? order : few);
   auto refused = all.refusal();
   auto wanted = limits;
-  wanted.max_bytes = std::min(limits.max_bytes, static_cast<std::size_t>((limits.max_rule_bytes - outcome_bytes) *
-                                                                         static_cast<double>(order.size())));
+  wanted.max_bytes = std::min(limits.max_bytes, static_cast<std::size_t>(room_for(limits, rules, order.size())));
   // What was tried was not all of the list: a rule that was left out may be one too many, or stand in too many places.
   // Then forests of another kind have a chance.
   std::vector<forest_options> failed;
@@ -281,7 +300,7 @@ std::optional<forest_refusal> grow_forest(forest<Words>& out, std::span<const pa
     auto chosen = trial.options;
     if (std::any_of(failed.begin(), failed.end(), [&](const auto& one) { return are_alike(one, chosen); }))
       continue;
-    chosen.root_width = root_width_of(order.size());
+    chosen.root_width = root_width_of(rules.size());
     refused = build(out, rules, order, chosen, few.empty() ? limits : wanted);
     if (!refused)
       return {};
