@@ -28,7 +28,7 @@ struct packed_rules {
 struct classifier_options {
   /// Absent: tuned on packets drawn from the rules.
   std::optional<forest_options> forest = std::nullopt;
-  /// Bytes a rule may take, that tuning keeps to.
+  /// Bytes a rule may take, that tuning keeps to. What shadowed rules leave of theirs is the others'.
   double max_rule_bytes = 200;
   /// Bound on the memory of each forest.
   std::size_t max_bytes = std::size_t{64} << 30;

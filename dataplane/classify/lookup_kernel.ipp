@@ -19,7 +19,7 @@
 // The last rounds of a burst have few items, and nothing to do while their lines come. So a leaf's second line is asked for
 // with the first, and its later ones a round early, though some are not read: they mostly lie on the same page, which costs
 // little (isp, 1,000,000 rules: 43 to 49 M lookups/s). Not where lines are in the cache anyway (fw1, 1,000 rules: 61 to 54).
-// The root's leaves of IPv4 with AVX2 are asked for line by line: kernel_avx2.cpp says why.
+// The root's leaves of IPv4 with AVX2 and AVX-512 are asked for line by line: kernel_avx2.cpp says why.
 //
 // In the cache it is instructions that count (isp, 1,000 rules). So the root, where all packets look at the same bits, has a
 // step of its own, and each step is a function: in one they ran out of registers. Only where no packet has a rule yet there is
