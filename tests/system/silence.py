@@ -27,8 +27,11 @@ while True:
     wanted, answered = int(sys.stdin.buffer.raw.readline() or sys.exit()), 0
     for line in lines:
         line.send(b"?")
-    while answered < wanted and (ready := select.select(lines, [], [], 20)[0]):
-        answered += sum(line.recv(1) == b"?" for line in ready)
+    while answered < wanted and (ready := select.select([listener, *lines], [], [], 20)[0]):
+        if listener in ready:  # the client is connected before its last ACK is here
+            lines.append(listener.accept()[0])
+            lines[-1].send(b"?")
+        answered += sum(line.recv(1) == b"?" for line in ready if line is not listener)
     print(answered, flush=True)
 """
 CLIENT = """
