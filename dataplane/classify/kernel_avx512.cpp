@@ -34,6 +34,7 @@ void append(work_list& list, __mmask8 which, __m512i items) noexcept {
   _mm512_storeu_si512(list.item + list.count, _mm512_maskz_compress_epi64(which, items));
   list.count += static_cast<unsigned>(std::popcount(unsigned{which}));
 }
+
 /// The words of a vector, by way of memory: to take them out of the register is twice as many operations.
 struct eight_words {
   explicit eight_words(__m512i of) noexcept {
@@ -228,8 +229,6 @@ template <class Ask>
 }
 
 struct isa {
-  static constexpr bool streams_root = true;
-
   template <std::size_t Words, class Ask>
   static void stream(burst<Words>& of, const Ask& ask, work_list& entries, pending_places& to) noexcept {
     if constexpr (Words == 4)

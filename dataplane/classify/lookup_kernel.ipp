@@ -269,9 +269,7 @@ void stream_one_by_one(burst<Words>& of, const Ask& ask, work_list& entries, pen
 /// The steps of an instruction set that has no wider ones.
 template <class Isa>
 struct steps_one_by_one {
-  /// All packets go through the first tree's root and its leaves in one loop (stream).
-  static constexpr bool streams_root = true;
-
+  /// All packets go through the first tree's root and its leaves in one loop.
   template <std::size_t Words, class Ask>
   static void stream(burst<Words>& of, const Ask& ask, work_list& entries, pending_places& to) noexcept {
     stream_one_by_one<Words, Isa>(of, ask, entries, to);
@@ -384,14 +382,8 @@ private:
       prefetch_line(reinterpret_cast<const std::uint64_t*>(arena) + at);
       return at << 8 | packet;
     };
-    const bool streams = Isa::streams_root && is_first_;
-    if (streams) {
-      if constexpr (Isa::streams_root)
-        Isa::stream(of_, ask, entries_, at_);
-      entries_.count = of_.packets;
-    } else if (is_first_) {
-      for (std::size_t packet = 0; packet < of_.packets; ++packet)
-        entries_.item[packet] = ask(packet);
+    if (is_first_) {
+      Isa::stream(of_, ask, entries_, at_);
       entries_.count = of_.packets;
     } else {
       // Most packets have found a better rule by now (filter sets: a tenth to a sixth faster).
@@ -408,7 +400,7 @@ private:
     if (how.kept != 0)
       for (std::size_t i = 0; i < entries_.count; ++i)
         kept_.item[kept_.count++] = kept_item(base, how.kept, entries_.item[i] & 0xff);
-    if (streams) // they have been followed
+    if (is_first_) // they have been followed
       entries_.count = 0;
     follow_entries();
   }
