@@ -101,14 +101,17 @@ switch_config tables(std::size_t flows) {
   return out;
 }
 
+/// Of Ethernet: 64 bytes with its checksum.
+bytes shortest_frame() {
+  return testing::packet_builder{}.ip("10.1.0.0", "203.0.113.9").udp(1024, 443).payload(std::string(18, 'x')).build();
+}
+
 } // namespace
 
 class loaded_switch::loop {
 public:
   loop(std::size_t flows, lcore_channel& border)
-      : border_{border}, edge_{tables(flows), border, now_ns()},
-        first_packet_{testing::packet_builder{}.ip("10.1.0.0", "203.0.113.9").udp(1024, 443).payload("hello").build()} {
-  }
+      : border_{border}, edge_{tables(flows), border, now_ns()}, first_packet_{shortest_frame()} {}
 
   void run() noexcept {
     while (!stopping_.load(std::memory_order_acquire)) {

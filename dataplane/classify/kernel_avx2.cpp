@@ -108,7 +108,7 @@ public:
     const four_words offsets{offset_of(items)};
 #pragma GCC unroll 4
     for (const auto offset : offsets.word)
-      prefetch_line(arena_ + offset + 64 * line);
+      prefetch_far(arena_ + offset + 64 * line);
   }
   [[gnu::always_inline]] void ask_for_rest(__m256i items) const noexcept {
     ask_for(items, 0);

@@ -49,7 +49,7 @@ void prefetch_all(const std::byte* arena, __m512i offsets) noexcept {
   const eight_words at{offsets};
 #pragma GCC unroll 8
   for (const auto one : at.word)
-    prefetch_line(arena + one);
+    prefetch_far(arena + one);
 }
 
 /// match_two() for eight leaves of IPv4. Has copies of what it needs of the burst: they would be read again after each
@@ -178,7 +178,7 @@ void compare_by_eights(burst<4>& of, work_list& leaves) noexcept {
 template <class Ask>
 [[gnu::noinline]] void stream_by_eights(burst<4>& of, const Ask& asks, work_list& entries,
                                         pending_places& to) noexcept {
-  constexpr std::size_t ahead = 24; // 16 to 64 are as good among a million rules, and a little worse in the cache
+  constexpr std::size_t ahead = 32; // 24 to 64 are about as good
   const auto ask = asks;            // a copy stays in registers
   const auto packets = of.packets;
   const auto* arena = of.arena;
@@ -202,7 +202,7 @@ template <class Ask>
     for (std::size_t k = 0; k < 8; ++k) {
       const auto word = entry::load(reinterpret_cast<const std::uint64_t*>(arena) + (entries.item[from + k] >> 8));
       words[from + k] = word;
-      prefetch_line(arena + std::uint64_t{entry::base(word)} * sizeof(packed_v4));
+      prefetch_far(arena + std::uint64_t{entry::base(word)} * sizeof(packed_v4));
     }
   };
   // Each packet has a leaf: one without rules where its entry leads elsewhere.

@@ -126,9 +126,9 @@ void follow_one_by_one(const burst<Words>& of, const work_list& entries, pending
     leaves += is_leaf;
     const auto* line =
         of.arena + (std::uint64_t{entry::base(word)} * slot_bytes & mask_of(is_leaf | (alive & has_marks)));
-    prefetch_line(line);
+    prefetch_far(line);
     if (of.asks_for_second_line())
-      prefetch_line(line + (mask_of(is_leaf & (info > rules_of_line<Words>)) & 64));
+      prefetch_far(line + (mask_of(is_leaf & (info > rules_of_line<Words>)) & 64));
   }
   to.nodes.count = nodes;
   to.leaves.count = leaves;
@@ -180,9 +180,9 @@ void compare_one_by_one(burst<Words>& of, work_list& leaves) noexcept {
     leaves.item[remaining] = item + 2 - (2ULL << entry::info_shift);
     remaining += goes_on;
     const auto* next = first + (mask_of(goes_on) & 2 * slot_bytes);
-    prefetch_line(next);
+    prefetch_far(next);
     if (!of.forest.is_cached)
-      prefetch_line(next + (mask_of(goes_on) & 64));
+      prefetch_far(next + (mask_of(goes_on) & 64));
   }
   leaves.count = remaining;
 }
@@ -204,7 +204,7 @@ void compare_to_the_end(burst<Words>& of, work_list& leaves) noexcept {
     while (compare_two<Words, Isa, Exact>(of, packet, key, first, left)) {
       first += 2 * slot_bytes;
       left -= 2;
-      prefetch_line(first + 4 * slot_bytes);
+      prefetch_far(first + 4 * slot_bytes);
     }
   }
   leaves.count = 0;
@@ -235,9 +235,9 @@ void stream_one_by_one(burst<Words>& of, const Ask& ask, work_list& entries, pen
     const auto leaf = word & entry::place_mask & ~mask_of(is_node | has_marks);
     to.leaves.item[packet] = leaf | packet << packet_shift;
     const auto* line = of.arena + (std::uint64_t{entry::base(word)} * slot_bytes & ~mask_of(is_node));
-    prefetch_line(line);
+    prefetch_far(line);
     if (asks_for_second_line)
-      prefetch_line(line + (mask_of((leaf >> entry::info_shift) > rules_of_line<Words>) & 64));
+      prefetch_far(line + (mask_of((leaf >> entry::info_shift) > rules_of_line<Words>) & 64));
   };
   const auto compare = [&](std::size_t packet) {
     const auto item = to.leaves.item[packet];
@@ -249,9 +249,9 @@ void stream_one_by_one(burst<Words>& of, const Ask& ask, work_list& entries, pen
     const bool goes_on = (left > 2) & (found.rank == 0);
     remaining += goes_on;
     const auto* next = first + (mask_of(goes_on) & 2 * slot_bytes);
-    prefetch_line(next);
+    prefetch_far(next);
     if (!of.forest.is_cached)
-      prefetch_line(next + (mask_of(goes_on) & 64));
+      prefetch_far(next + (mask_of(goes_on) & 64));
   };
   for (std::size_t i = 0; i < packets + 2 * ahead; ++i) {
     if (i < packets)
@@ -379,7 +379,7 @@ private:
     // By copies, which are not read again after each item that is written.
     const auto ask = [table, how, keys = of_.keys, arena = of_.arena](std::size_t packet) {
       const auto at = table + index_of(keys[packet], how);
-      prefetch_line(reinterpret_cast<const std::uint64_t*>(arena) + at);
+      prefetch_far(reinterpret_cast<const std::uint64_t*>(arena) + at);
       return at << 8 | packet;
     };
     if (is_first_) {
@@ -418,14 +418,14 @@ private:
       const auto table = std::uint64_t{base} * Words;
       const auto at = table + index_of(keys[packet], how);
       entries_.item[entries++] = at << 8 | packet;
-      prefetch_line(words + at);
+      prefetch_far(words + at);
       later_.item[later] = (table - Words) << 8 | packet;
       later += how.kept_below;
       kept_.item[kept] = kept_item(base, how.kept, packet);
       kept += how.kept != 0;
       // Without kept rules inline `kept_begin` is the header's line.
       const auto more = mask_of((how.kept | how.kept_below) != 0);
-      prefetch_line(words + ((std::uint64_t{kept_begin(base, how.kept)} * Words & more) | (at & ~more)));
+      prefetch_far(words + ((std::uint64_t{kept_begin(base, how.kept)} * Words & more) | (at & ~more)));
     }
     entries_.count = entries;
     kept_.count = kept;
@@ -451,7 +451,7 @@ private:
           (left != 0) & (hit == 0) & ((word >> payload::class_shift) >= (better >> payload::class_shift));
       picks_.item[going_on] = item ^ (can ^ left) << entry::info_shift;
       going_on += goes_on;
-      prefetch_line(rules + (first_of(left) * slot_bytes & mask_of(goes_on)));
+      prefetch_far(rules + (first_of(left) * slot_bytes & mask_of(goes_on)));
     }
     picks_.count = going_on;
   }
@@ -472,7 +472,7 @@ private:
       const auto rules = std::uint64_t{base} + 1;
       picks_.item[picks_.count] = rules | can << entry::info_shift | packet << packet_shift;
       picks_.count += can != 0;
-      prefetch_line(of_.arena + ((rules + first_of(can)) * slot_bytes & mask_of(can != 0)));
+      prefetch_far(of_.arena + ((rules + first_of(can)) * slot_bytes & mask_of(can != 0)));
     }
     at_.marked.count = 0;
   }

@@ -47,15 +47,16 @@ void cuckoo_table<Words>::change(bucket& in, std::int64_t elsewhere, Change&& ho
 }
 
 template <std::size_t Words>
-void cuckoo_table<Words>::write(slot at, const key_words<Words>& key, std::uint32_t value,
-                                std::int64_t elsewhere) noexcept {
+void cuckoo_table<Words>::write(slot at, const std::uint64_t* key, content with, std::int64_t elsewhere) noexcept {
   auto& in = buckets_[at.bucket];
   change(in, elsewhere, [&] {
     const auto shift = 32 * at.index;
     const auto others = in.values.load(std::memory_order_relaxed) & ~(std::uint64_t{0xffff'ffff} << shift);
-    in.values.store(others | std::uint64_t{value} << shift, std::memory_order_release);
-    for (std::size_t i = 0; i < Words; ++i)
+    in.values.store(others | std::uint64_t{with.value} << shift, std::memory_order_release);
+    for (std::size_t i = 0; i + 1 < Words; ++i)
       in.key(at.index, i).store(key[i], std::memory_order_release);
+    const auto last = (key[Words - 1] & ~key_word::note_mask) | std::uint64_t{with.note} << key_word::note_shift;
+    in.key(at.index, Words - 1).store(last, std::memory_order_release);
   });
 }
 
@@ -70,7 +71,8 @@ void cuckoo_table<Words>::move(slot from, slot to, const hash_secret& secret) no
   const auto key = key_at(from);
   const auto home = locate(hash_value(key, secret)).first;
   // Its new place first: between the two it is in both.
-  write(to, key, value_at(from), home == to.bucket ? -1 : 0);
+  write(to, key.data(), {value_at(from), static_cast<std::uint16_t>(key.back() >> key_word::note_shift)},
+        home == to.bucket ? -1 : 0);
   clear(from, home == from.bucket ? 1 : 0);
   ++displaced_;
 }
@@ -113,16 +115,15 @@ bool cuckoo_table<Words>::make_room(const position& at, slot& out, const hash_se
 }
 
 template <std::size_t Words>
-bool cuckoo_table<Words>::insert(key_words<Words> key, std::uint64_t hash, content with,
+bool cuckoo_table<Words>::insert(const std::uint64_t* key, std::uint64_t hash, content with,
                                  const hash_secret& secret) noexcept {
-  key[Words - 1] = (key[Words - 1] & ~key_word::note_mask) | std::uint64_t{with.note} << key_word::note_shift;
   const auto at = locate(hash);
   slot target{at.first, vacant_in(buckets_[at.first])};
   if (target.index == slots_per_bucket)
     target = {at.second, vacant_in(buckets_[at.second])};
   if (target.index == slots_per_bucket && !make_room(at, target, secret))
     return false;
-  write(target, key, with.value, 0);
+  write(target, key, with, 0);
   if (target.bucket != at.first)
     change(buckets_[at.first], 1, [] {});
   ++size_;

@@ -71,11 +71,19 @@ public:
       requires(Words == 3) {
     return compare_both(*static_cast<const bucket*>(line), key, out);
   }
-  void prefetch_second(std::uint64_t hash) const noexcept { prefetch_line(&buckets_[locate(hash).second]); }
+  /// Only if the key may be there, or would go there. Reads the first one.
+  void prefetch_second(std::uint64_t hash) const noexcept {
+    const auto at = locate(hash);
+    const auto& first = buckets_[at.first];
+    const bool is_needed = (first.header.load(std::memory_order_relaxed) >= one_elsewhere) |
+                           (first.key(slots_per_bucket - 1, Words - 1).load(std::memory_order_relaxed) != 0);
+    prefetch_far(&buckets_[is_needed ? at.second : at.first]);
+  }
   [[nodiscard]] bool look_second(const std::uint64_t* key, std::uint64_t hash, content& out) const noexcept
       requires(Words == 3);
   /// False, and no change, when there is no way to a vacancy. REQUIRES: the key is not there.
-  [[nodiscard]] bool insert(key_words<Words> key, std::uint64_t hash, content with, const hash_secret& secret) noexcept;
+  [[nodiscard]] bool insert(const std::uint64_t* key, std::uint64_t hash, content with,
+                            const hash_secret& secret) noexcept;
   /// False if the key was not there.
   bool erase(const key_words<Words>& key, std::uint64_t hash) noexcept;
 
@@ -167,7 +175,7 @@ private:
   /// Changes a bucket under an odd version; `elsewhere` is added to its count.
   template <class Change>
   static void change(bucket& in, std::int64_t elsewhere, Change&& how) noexcept;
-  void write(slot at, const key_words<Words>& key, std::uint32_t value, std::int64_t elsewhere) noexcept;
+  void write(slot at, const std::uint64_t* key, content with, std::int64_t elsewhere) noexcept;
   void clear(slot at, std::int64_t elsewhere) noexcept;
   void move(slot from, slot to, const hash_secret& secret) noexcept;
   [[nodiscard]] bool make_room(const position& at, slot& out, const hash_secret& secret) noexcept;

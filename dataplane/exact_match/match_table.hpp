@@ -73,7 +73,7 @@ public:
     const hash_secret secret_;
     const bucket_choice first_of_;
   };
-  void prefetch(const prepared& at) const noexcept { prefetch_line(line_of(at)); }
+  void prefetch(const prepared& at) const noexcept { prefetch_far(line_of(at)); }
   /// The line of the key.
   [[nodiscard]] const void* line_of(const prepared& at) const noexcept {
     return at.is_v4 ? v4_.line_of(at.bucket) : v6_.line_of(at.bucket);
@@ -101,7 +101,10 @@ public:
     out = {found.value, found.note};
     return is_here;
   }
-  void send_for_rest(const prepared& at) const noexcept { v4_.prefetch_second(at.hash); }
+  void send_for_rest(const prepared& at) const noexcept {
+    if (at.is_v4) [[likely]]
+      v4_.prefetch_second(at.hash);
+  }
   /// REQUIRES: nothing was inserted or erased since find_at_once() was false.
   [[nodiscard]] result find_later(const prepared& at) const noexcept {
     cuckoo_table<3>::content found;
@@ -109,8 +112,8 @@ public:
   }
   /// False, and no change, when there is no room. REQUIRES: the key is not there; value != nothing.
   [[nodiscard]] bool insert(const prepared& key, std::uint32_t value, std::uint16_t note) noexcept {
-    return key.is_v4 ? v4_.insert(words_v4(key), key.hash, {value, note}, secret_)
-                     : v6_.insert(key.words, key.hash, {value, note}, secret_);
+    return key.is_v4 ? v4_.insert(key.words.data(), key.hash, {value, note}, secret_)
+                     : v6_.insert(key.words.data(), key.hash, {value, note}, secret_);
   }
   [[nodiscard]] bool insert(const match_key& key, std::uint32_t value, std::uint16_t note) noexcept {
     return insert(prepare(key), value, note);

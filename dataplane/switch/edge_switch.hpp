@@ -135,7 +135,7 @@ private:
     /// Whose share it is of; `no_port` for none's.
     port_id port = no_port;
     /// Headers of its first packet, to be sent for.
-    const void* headers = nullptr;
+    const std::byte* headers = nullptr;
   };
   using flow_holds = hold_buffer<arrival, hold_subject>;
 
@@ -159,6 +159,7 @@ private:
   void process_together(std::span<const packet> burst) noexcept;
   [[nodiscard]] std::size_t admit(std::span<const packet> burst) noexcept;
   [[nodiscard]] std::size_t admit_alike(std::span<const packet> frames, std::size_t count) noexcept;
+  void admit_new_flows(std::size_t from, std::size_t count) noexcept;
   void count_received(port_id port, std::size_t packets, std::uint64_t bytes) noexcept;
   void classify_misses(std::size_t count) noexcept;
   void classify_together(const classifier& rules, std::uint64_t packets) noexcept;
@@ -287,7 +288,7 @@ private:
   [[nodiscard]] drop_verdict refused_question(port_id from, bool of_modest = false) noexcept;
   void close_hold(std::uint32_t hold) noexcept;
   void hold_behind(std::uint32_t hold, arrival& in) noexcept;
-  void release(std::uint32_t hold) noexcept;
+  void release(std::uint32_t hold, std::uint32_t flow = none) noexcept;
   void release(const displaced_holds& displaced) noexcept;
   void drop_held(std::uint32_t hold, drop_reason reason) noexcept;
   void refuse_flow(const flow_key& key, drop_reason reason) noexcept;
@@ -347,8 +348,9 @@ private:
   void execute(set_detours& order) noexcept { tunnels_.set_detours(order.ways); }
   void execute(set_path& order) noexcept;
   void execute(remove_path& order) noexcept;
-  void execute(install_flow& order) noexcept;
-  void look_ahead() noexcept;
+  [[nodiscard]] std::size_t install_together(std::size_t most) noexcept;
+  void send_for_held(std::uint32_t hold) const noexcept;
+  void execute(const install_flow& order, std::uint32_t slot, const flow_plan& planned) noexcept;
   void execute(refuse& order) noexcept;
   void execute(remove_flow& order) noexcept;
   void execute(disown_flow& order) noexcept;
@@ -429,16 +431,10 @@ private:
   std::vector<std::uint32_t> untold_paths_;
   /// No slot from this one on has a path that `is_restored`.
   std::uint32_t restored_paths_ = 0;
-  /// So many orders of the agent are looked at together, while as many before them are executed.
-  static constexpr std::size_t orders_together = 8;
-  /// Of those seen ahead, in a ring from the next one to be executed on: what each will enter. Only orders change what
-  /// that depends on, and those that do clear it.
-  std::array<flow_plan, 2 * orders_together> plans_;
+  /// Of the flows that are installed together.
+  std::array<flow_plan, max_commands_at_once> plans_;
   /// For a flow that nobody ordered.
   flow_plan plan_;
-  std::size_t next_plan_ = 0, seen_orders_ = 0;
-  /// Of those seen, for how many the held packet has been sent for.
-  std::size_t seen_packets_ = 0;
   /// Of the call being executed.
   std::uint64_t now_ns_ = 0;
   std::size_t new_flows_left_ = SIZE_MAX;

@@ -49,7 +49,9 @@ void edge_switch::process_together(std::span<const packet> burst) noexcept {
   if (has_misses_)
     classify_misses(count);
   for (std::size_t i = 0; i < count; ++i) {
-    if (!begins_flow(i) && (i = forward_simple(i, count)) == count)
+    if (begins_flow(i))
+      admit_new_flows(i, count);
+    else if ((i = forward_simple(i, count)) == count)
       break;
     const auto entry = entry_of(i);
     auto& in = arrivals_[i];
@@ -60,6 +62,21 @@ void edge_switch::process_together(std::span<const packet> burst) noexcept {
   }
   if (begun_count_ > 0) [[unlikely]]
     release_fragments();
+}
+
+/// Takes the hosts' packets from number `from` on off the short way, as far as they begin flows. Together, as what was
+/// just written field by field can't be copied until it is in the cache, behind all that was written before.
+void edge_switch::admit_new_flows(std::size_t from, std::size_t count) noexcept {
+  for (auto i = from; i < count && begins_flow(i) && simple_[i] != nullptr; ++i) {
+    const auto& port = ports_.v4(simple_[i]->in_port);
+    if (port.kind != port_kind::attachment)
+      break;
+    (void)admit_simple(*std::exchange(simple_[i], nullptr), arrivals_[i]); // it refuses none of an attachment
+    const auto origin = flows_.origin_of(no_port, port.where.tenant(), arrivals_[i].parsed.tuple.source);
+    flows_.send_for(origin);
+    for (const auto at : origin.source)
+      prefetch_line(&sources_[at]);
+  }
 }
 
 /// Looks at all packets of a burst and counts them. @return how many go on, on the short way or the long one.
@@ -101,6 +118,7 @@ std::size_t edge_switch::admit_alike(std::span<const packet> frames, std::size_t
     return count + frames.size();
   }
   are_alike_ = false;
+  const auto first_key = count;
   for (const auto& frame : frames) {
     const bool is_simple = (simple & 1) != 0 || (port != nullptr && may_take_short_way(frame, *port));
     simple >>= 1;
@@ -113,6 +131,9 @@ std::size_t edge_switch::admit_alike(std::span<const packet> frames, std::size_t
       keys_[count] = flows_.prepare(key_of(arrivals_[count]));
     ++count;
   }
+  // Not one by one (lines_ahead): that took a seventh of the switch's time for a new flow.
+  for (auto i = first_key; has_keys_ && i < count; ++i)
+    prefetch_far(flows_.line_of(keys_[i]));
   return count;
 }
 

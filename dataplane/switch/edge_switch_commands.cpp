@@ -8,20 +8,22 @@ namespace glocal::dataplane {
 bool edge_switch::execute_commands(std::uint64_t now_ns, tx_sink& out) noexcept {
   begin(now_ns, out);
   std::size_t executed = 0;
-  for (; executed < max_commands_at_once; ++executed) {
-    if (seen_orders_ <= orders_together)
-      look_ahead();
-    if (seen_orders_ == 0)
+  while (executed < max_commands_at_once) {
+    auto* order = border_.peek(0);
+    if (order == nullptr)
       break;
-    auto& order = *border_.peek(0);
-    std::visit([this](auto& each) { execute(each); }, order);
-    if (!std::holds_alternative<install_flow>(order) && !std::holds_alternative<refuse>(order))
-      for (auto& planned : plans_)
-        planned.program.reset();
+    if (std::holds_alternative<install_flow>(*order)) {
+      executed += install_together(max_commands_at_once - executed);
+      continue;
+    }
+    std::visit(
+        [this]<class Order>(Order& each) {
+          if constexpr (!std::is_same_v<Order, install_flow>)
+            execute(each);
+        },
+        *order);
     border_.retire();
-    next_plan_ = (next_plan_ + 1) % plans_.size();
-    --seen_orders_;
-    seen_packets_ -= seen_packets_ > 0;
+    ++executed;
   }
   if (!untold_paths_.empty()) [[unlikely]]
     tell_of_paths();
@@ -29,37 +31,70 @@ bool edge_switch::execute_commands(std::uint64_t now_ns, tx_sink& out) noexcept 
   return executed > 0;
 }
 
-/// Sees the next orders, as far as there are any, and sends for the lines that install() will read: among millions of
-/// flows none is in a cache, and one after the other they took a third of what a new flow costs the switch.
-void edge_switch::look_ahead() noexcept {
+/// The next orders, as far as they are for flows: none of them changes what another's plan depends on. Among millions
+/// of flows hardly a line that one reads is in a cache, and each says where the next is. So all take a step together,
+/// and send for the lines of the next. @return how many there were.
+std::size_t edge_switch::install_together(std::size_t most) noexcept {
+  std::array<const install_flow*, max_commands_at_once> orders;
+  std::array<std::uint32_t, max_commands_at_once> slots;
+  std::size_t count = 0;
+  for (; count < most && (orders[count] = std::get_if<install_flow>(border_.peek(count))) != nullptr; ++count) {
+    prefetch_line(holds_.line_of(orders[count]->hold));
+    prefetch_line(paths_.line_of(orders[count]->path));
+  }
+  for (std::size_t i = 0; i < count; ++i) {
+    slots[i] = paths_.find(orders[i]->path);
+    if (slots[i] != none && paths_[slots[i]].what == path_table::state::known) {
+      prefetch_line(paths_[slots[i]].program.hops.data());
+      prefetch_line(&counters_.paths[paths_[slots[i]].account]);
+    } else
+      slots[i] = none;
+  }
+  // The first entry is there already: the packet that asked has it.
+  const auto new_keys = [&](std::size_t i) {
+    const auto all = std::span{plans_[i].keys}.first(slots[i] != none ? plans_[i].program->entries().size() : 0);
+    return all.subspan(orders[i]->hold != no_hold && !all.empty() ? 1 : 0);
+  };
   lines_ahead lines;
-  const command* order = nullptr;
-  // Where they are held was sent for the last time.
-  for (; seen_packets_ < seen_orders_; ++seen_packets_)
-    if (const auto* flow = std::get_if<install_flow>(border_.peek(seen_packets_)))
-      if (const auto hold = holds_.find(flow->hold); hold != none && holds_.first(hold) != nullptr) {
-        const auto* held = reinterpret_cast<const std::byte*>(holds_.first(hold));
-        for (std::size_t line = 0; line < sizeof(arrival); line += 64)
-          lines.add(held + line);
-        lines.add(holds_.subject(hold).headers);
-      }
-  for (const auto end = seen_orders_ + orders_together;
-       seen_orders_ < end && (order = border_.peek(seen_orders_)) != nullptr; ++seen_orders_) {
-    auto& planned = plans_[(next_plan_ + seen_orders_) % plans_.size()];
-    planned.program.reset();
-    const auto* flow = std::get_if<install_flow>(order);
-    if (flow == nullptr)
+  for (std::size_t i = 0; i < count; ++i) {
+    if (slots[i] == none)
       continue;
-    lines.add(holds_.line_of(flow->hold));
-    const auto slot = paths_.find(flow->path);
-    if (slot == none || paths_[slot].what != path_table::state::known)
-      continue;
-    plan(flow->tenant, flow->forward, paths_[slot].program, planned);
-    lines.add(flows_.line_of_name(planned.name));
-    for (std::size_t i = 0; i < planned.program->entries().size(); ++i)
-      lines.add(flows_.line_of(planned.keys[i]));
+    plan(orders[i]->tenant, orders[i]->forward, paths_[slots[i]].program, plans_[i]);
+    lines.add(flows_.line_of_name(plans_[i].name));
+    for (const auto& key : new_keys(i))
+      lines.add(flows_.line_of(key));
   }
   lines.send_for_all();
+  // The rest only just before its turn: of so many lines at once, most were not there when they were read.
+  constexpr std::size_t ahead = 2;
+  for (std::size_t i = 0; i < count + ahead; ++i) {
+    if (i < count) {
+      send_for_held(holds_.find(orders[i]->hold));
+      prefetch_line(flows_.line_of_name(plans_[i].name));
+      for (const auto& key : new_keys(i))
+        flows_.send_for_room(key);
+    }
+    if (i >= ahead) {
+      execute(*orders[i - ahead], slots[i - ahead], plans_[i - ahead]);
+      border_.retire();
+    }
+  }
+  return count;
+}
+
+/// The first packet of a hold, the room before it that outer headers take, and its pending flow.
+void edge_switch::send_for_held(std::uint32_t hold) const noexcept {
+  if (hold == none)
+    return;
+  const auto& subject = holds_.subject(hold);
+  const auto* held = reinterpret_cast<const std::byte*>(holds_.first(hold));
+  if (held == nullptr || subject.headers == nullptr)
+    return;
+  for (std::size_t line = 0; line < sizeof(arrival); line += cache_line_bytes)
+    prefetch_line(held + line);
+  prefetch_line(subject.headers);
+  prefetch_line(subject.headers - cache_line_bytes);
+  flows_.send_for(subject.index);
 }
 
 void edge_switch::execute(add_port& order) noexcept {
@@ -177,17 +212,14 @@ void edge_switch::execute(remove_path& order) noexcept {
   paths_.remove(index);
 }
 
-void edge_switch::execute(install_flow& order) noexcept {
+/// @param slot of its path; `none` when that is not known, and there is no plan.
+void edge_switch::execute(const install_flow& order, std::uint32_t slot, const flow_plan& planned) noexcept {
   const auto hold = holds_.find(order.hold);
   const bool waits_for_path = hold != none && holds_.subject(hold).reason == packet_in_reason::path_miss;
   const auto asked = hold != none && !waits_for_path ? holds_.subject(hold).index : none;
-  const auto slot = paths_.find(order.path);
   displaced_holds displaced;
-  const bool has_path = slot != none && paths_[slot].what == path_table::state::known;
-  auto& planned = plans_[next_plan_];
-  if (has_path && !planned.program) // when the order was seen, the path was not there or another one
-    plan(order.tenant, order.forward, paths_[slot].program, planned);
-  const bool installed = has_path && install(order, slot, planned, displaced, asked) != none;
+  const bool has_path = slot != none;
+  const auto flow = has_path ? install(order, slot, planned, displaced, asked) : none;
   if (!has_path) {
     counters_.commands_refused.add();
     if (asked != none)
@@ -195,9 +227,9 @@ void edge_switch::execute(install_flow& order) noexcept {
     tell_not_begun(order);
   }
   if (hold != none && !waits_for_path) {
-    if (installed) {
+    if (flow != none) {
       counters_.setup_latency.record(now_ns_ - holds_.opened_ns(hold));
-      release(hold);
+      release(hold, flow);
     } else
       drop_held(hold, has_path ? drop_reason::table_full : drop_reason::unknown_path);
   }

@@ -438,7 +438,9 @@ bool edge_switch::raise(std::uint32_t hold, arrival& in, std::uint64_t rule_cook
       news.reason = reason;
       news.in_port = in.where.port();
       news.tenant = in.where.tenant();
-      news.tuple = flow_of(in);
+      news.tuple = in.parsed.tuple; // not by a copy of a copy, which waits for all that was written before
+      if (config_.projection != flow_projection::five_tuple)
+        news.tuple = flow_of(in);
       news.spi = in.where.is_path() ? in.where.spi() : 0;
       news.si = in.where.is_path() ? in.where.si() : std::uint8_t{0};
       news.rule_cookie = rule_cookie;
@@ -482,7 +484,8 @@ void edge_switch::hold_behind(std::uint32_t hold, arrival& in) noexcept {
 
 /// Lets what is held run again, in order, and closes the hold. What still finds no entry is dropped, and so is what
 /// follows it for a while: a second packet-in would get the same answer.
-void edge_switch::release(std::uint32_t hold) noexcept {
+/// @param flow the one that its first packet is likely of, or `none`.
+void edge_switch::release(std::uint32_t hold, std::uint32_t flow) noexcept {
   const auto reason = holds_.subject(hold).reason;
   bool is_first = true;
   while (auto in = holds_.take(hold)) {
@@ -490,7 +493,7 @@ void edge_switch::release(std::uint32_t hold) noexcept {
       counters_.first_packet_delay.record(now_ns_ - in->received_ns);
     if (in->frame.is_traced()) [[unlikely]]
       tracer_.released(in->frame, now_ns_ - in->received_ns, false);
-    if (follow_entry(*in))
+    if (follow_entry(*in, flows_.find(key_of(*in), std::exchange(flow, none))))
       continue;
     const auto slot = in->where.is_path() ? paths_.find(path_of_spi(in->where.spi())) : none;
     if (slot != none && paths_[slot].what == path_table::state::known) {

@@ -14,6 +14,7 @@
 
 #include "base/bytes.hpp"
 #include "base/hash.hpp"
+#include "base/prefetch.hpp"
 #include "dataplane/switch/flow.hpp"
 
 #include <algorithm>
@@ -36,6 +37,13 @@ public:
     const auto hash = folded_product(folded_product(head ^ secret_, std::rotl(secret_, 32) ^ tenant), secret_);
     return {std::min(port, max_ports),
             {static_cast<std::uint16_t>(hash % row), static_cast<std::uint16_t>(row + (hash >> 32) % row)}};
+  }
+
+  void send_for(flow_origin from) const noexcept {
+    for (const auto at : from.source) {
+      prefetch_line(&by_source_[at]);
+      prefetch_line(&all_by_source_[at]);
+    }
   }
 
   /// Whether one more flow from there may be kept, in a table for `capacity`.

@@ -35,6 +35,14 @@ flow_table::flow_table(const switch_config& config, counters& counted, flow_file
   places_.populate();
 }
 
+flow_table::entry flow_table::find(const flow_key& key, std::uint32_t likely) const noexcept {
+  if (likely != none && identities_[likely].forward == key.tuple)
+    for (auto index = first_place_[likely]; index != none; index = places_[index].next)
+      if (const auto& at = places_[index]; at.where == key.where && at.step.way == direction::forward)
+        return {likely, at.step};
+  return find(key);
+}
+
 std::uint32_t flow_table::find_connection(std::uint32_t tenant, const five_tuple& tuple,
                                           std::uint32_t name) const noexcept {
   return names_.find(name, [&](std::uint32_t candidate) {

@@ -48,20 +48,21 @@ public:
 
   /// The entry for `key`, if there is one.
   [[nodiscard]] entry find(const flow_key& key) const noexcept { return entry_of(entries_.find(key.packed())); }
-  /// The same in two steps, for bursts: the line of a prepared key is on its way, and then that of the flow.
+  /// The same without a look into the table, if it is an entry of `likely`, which is in use or `none`.
+  [[nodiscard]] entry find(const flow_key& key, std::uint32_t likely) const noexcept;
+  /// The same in steps, for bursts: who has prepared keys sends for their lines, and find() for those of the flows.
   [[nodiscard]] match_table::prepared prepare(const flow_key& key) const noexcept {
-    const auto out = entries_.prepare(key.packed());
-    entries_.prefetch(out);
-    return out;
+    return entries_.prepare(key.packed());
   }
-  void prepare(const key_words_v4& key, match_table::prepared& out) const noexcept {
-    entries_.prepare(key, out);
-    entries_.prefetch(out);
-  }
+  void prepare(const key_words_v4& key, match_table::prepared& out) const noexcept { entries_.prepare(key, out); }
   /// Of many IPv4 keys: prepares what `key(i)` says for i < count, and sends for its line.
   template <class Key>
   void prepare_all(std::size_t count, Key&& key, match_table::prepared* out) const noexcept {
     const match_table::v4_preparer preparer{entries_};
+    if (entries_.size() <= cached_entries) {
+      _Pragma("GCC unroll 2") for (std::size_t i = 0; i < count; ++i) preparer.prepare(key(i), out[i]);
+      return;
+    }
     _Pragma("GCC unroll 2") for (std::size_t i = 0; i < count; ++i) {
       preparer.prepare(key(i), out[i]);
       entries_.prefetch(out[i]);
@@ -97,6 +98,16 @@ public:
   }
   [[nodiscard]] std::uint32_t name_of(std::uint32_t tenant, const five_tuple& tuple) const noexcept {
     return name_of(tenant, packed_connection{tuple});
+  }
+  /// Of a key that is to be entered, and whose line has been sent for: for its second one, if that is needed.
+  void send_for_room(const match_table::prepared& key) const noexcept { entries_.send_for_rest(key); }
+  /// Sends for what a new flow from there is counted in.
+  void send_for(flow_origin from) const noexcept { shares_.send_for(from); }
+  /// Sends for what is kept of a flow.
+  void send_for(std::uint32_t flow) const noexcept {
+    prefetch_line(&live_[flow]);
+    prefetch_piece(&identities_[flow], sizeof(flow_identity));
+    prefetch_line(&places_[first_place_[flow]]);
   }
   /// The line that find_connection() reads first.
   [[nodiscard]] const void* line_of_name(std::uint32_t name) const noexcept { return names_.line_of(name); }
@@ -197,6 +208,9 @@ public:
   [[nodiscard]] std::uint32_t high_water() const noexcept { return identities_.high_water(); }
 
 private:
+  /// The lines of so many stay in the processor's caches: to send for them would only take time.
+  static constexpr std::size_t cached_entries = 512;
+
   /// Where an entry of a flow stands; its tuple is the flow's.
   struct entry_place {
     place where;
@@ -256,10 +270,10 @@ std::size_t flow_table::find_all(const std::array<match_table::prepared, Most>& 
   _Pragma("GCC unroll 2") for (std::size_t i = 0; i < count; ++i) {
     match_table::result found;
     unsure[unsure_count] = static_cast<std::uint32_t>(i);
-    unsure_count += entries_.find_at_once(keys[i], found) ? 0 : 1;
+    const std::uint32_t is_here = entries_.find_at_once(keys[i], found);
+    unsure_count += 1 - is_here;
     out[i] = entry_of(found);
-    // Where nothing was found, this is the line of some flow or of none: no prefetch fails.
-    prefetch_line(live_.data() + found.value);
+    prefetch_line(live_.data() + (found.value & -is_here)); // not that of the other key in the bucket
   }
   for (std::size_t k = 0; k < unsure_count; ++k)
     entries_.send_for_rest(keys[unsure[k]]);

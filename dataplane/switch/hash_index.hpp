@@ -33,6 +33,9 @@ public:
     return none;
   }
 
+  /// The line that find() reads first.
+  [[nodiscard]] const void* line_of(std::uint64_t hash) const noexcept { return &buckets_[first(hash)]; }
+
   /// REQUIRES: `index` is not in the table. False, and no change, when both buckets are full.
   [[nodiscard]] bool insert(std::uint64_t hash, std::uint32_t index) noexcept {
     auto& one = buckets_[first(hash)];

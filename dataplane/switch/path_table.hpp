@@ -39,6 +39,9 @@ public:
     return index_.find(hash(id), [&](std::uint32_t candidate) { return slots_[candidate].id == id; });
   }
 
+  /// The line that find() reads first.
+  [[nodiscard]] const void* line_of(std::uint32_t id) const noexcept { return index_.line_of(hash(id)); }
+
   /// A slot for a path that find() does not find; its state is for the caller to set. `none` when full.
   [[nodiscard]] std::uint32_t create(std::uint32_t id) noexcept {
     // A refusal stays until its next packet, and none may come.

@@ -16,9 +16,9 @@ enum class flow_projection : std::uint8_t {
 };
 
 /// The tuple of the flow that a packet with `tuple` is of; what does not count is 0.
-[[nodiscard]] inline five_tuple project(flow_projection by, five_tuple tuple) noexcept {
+[[nodiscard]] inline five_tuple project(flow_projection by, const five_tuple& tuple) noexcept {
   if (by == flow_projection::three_tuple)
-    tuple.source_port = tuple.destination_port = 0;
+    return {tuple.source, tuple.destination, 0, 0, tuple.protocol};
   return tuple;
 }
 
