@@ -79,7 +79,8 @@ std::vector<runtime::child_spec> edge_children(edge_surroundings in) {
     settings.trusted_rlocs = rlocs_of(here->config);
     return parent.spawn<actors::switch_agent>(settings, here->fast_path, here->client(), here->directory);
   });
-  add(actors::edge_names::controller(name), [here](caf::local_actor& parent, caf::actor supervisor) {
+  const auto reserve = std::make_shared<actors::flow_reserve>(here->config.flow.capacity);
+  add(actors::edge_names::controller(name), [here, reserve](caf::local_actor& parent, caf::actor supervisor) {
     actors::edge_controller_settings settings;
     settings.node = here->self.name;
     settings.lease = here->lease;
@@ -88,6 +89,7 @@ std::vector<runtime::child_spec> edge_children(edge_surroundings in) {
     settings.idle_timeout = here->config.flow.idle_timeout;
     settings.decision_deadline = here->config.flow.hold_timeout;
     settings.traces = here->traces;
+    settings.reserve = reserve;
     settings.left_rows = here->left_rows;
     settings.rloc = here->self.underlay->rloc.address;
     for (const auto& attachment : here->self.attachments)

@@ -26,8 +26,9 @@ concept drainable = requires(Source source, std::span<Record> out) {
   source.arm();
 };
 
-/// Records handled before other actors of the worker get their turn.
-inline constexpr std::size_t drain_budget = 1024;
+/// Records handled before other actors of the worker get their turn. What those make of 1,024 is more than the
+/// processor's cache holds: a new flow then costs them 7 % more.
+inline constexpr std::size_t drain_budget = 256;
 
 /// Handles what waits in `source`, in batches of at most scratch.size(), and goes back to sleep; with more than the
 /// budget waiting it wakes `self` again instead. REQUIRES: runs in the context of `self`; scratch is not empty.

@@ -8,6 +8,7 @@
 #include "actors/model/model.hpp"
 
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <string>
 #include <unordered_map>
@@ -56,8 +57,10 @@ public:
     auto left = known->second.flows > 0 ? known->second.instances->instances() : chain{};
     const auto ways = by_chain_.find(*known->second.instances);
     std::erase(ways->second, &known->second);
-    if (ways->second.empty())
+    if (ways->second.empty()) {
+      recent_[ways->first.hash() % recent_.size()].reset();
       by_chain_.erase(ways);
+    }
     known->second.instances = nullptr;
     --published_;
     forget_unused(known);
@@ -80,10 +83,14 @@ public:
   }
   /// The same, and a flow joins it.
   [[nodiscard]] std::optional<choice> take(const shared_chain& instances) {
-    const auto ways = by_chain_.find(instances);
-    if (ways == by_chain_.end())
-      return std::nullopt;
-    auto chosen = choice_of(ways->second);
+    auto& recent = recent_[instances.hash() % recent_.size()];
+    if (!recent || recent->instances != instances) {
+      const auto ways = by_chain_.find(instances);
+      if (ways == by_chain_.end())
+        return std::nullopt;
+      recent = {instances, &ways->second};
+    }
+    auto chosen = choice_of(*recent->ways);
     ++chosen.taken->flows;
     return chosen;
   }
@@ -152,6 +159,12 @@ private:
 
   std::unordered_map<shared_chain, std::vector<path*>, chain_hash> by_chain_;
   std::unordered_map<model::path_id, path> paths_;
+  /// Of by_chain_, by a chain's hash and as take() was given it: that is mostly the very same one, and no name is read.
+  struct recent_chain {
+    shared_chain instances;
+    const std::vector<path*>* ways = nullptr;
+  };
+  std::array<std::optional<recent_chain>, 512> recent_;
   std::size_t published_ = 0;
 };
 

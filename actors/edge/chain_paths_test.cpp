@@ -2,6 +2,7 @@
 
 #include <catch2/catch.hpp>
 
+using namespace glocal;
 using namespace glocal::actors;
 
 TEST_CASE("a path's chain is news once, again when it has another one, and always while nobody publishes it") {
@@ -39,4 +40,18 @@ TEST_CASE("flows go to the chain's path with the fewest, and ask for another whe
   paths.put(4, chain);
   CHECK(paths.choose(chain)->id == 4);
   CHECK_FALSE(paths.choose(chain)->wants_another);
+}
+
+TEST_CASE("a flow takes a path that has its chain now, whatever the flows before it took") {
+  chain_paths paths;
+  constexpr model::path_id chains = 2000;
+  const auto chain = [](model::path_id number) { return shared_chain{{"fw-" + std::to_string(number)}}; };
+  for (model::path_id i = 0; i < chains; ++i)
+    paths.put(2 * i, chain(i));
+  for (model::path_id i = 0; i < chains; ++i) {
+    REQUIRE(paths.take(chain(i))->id == 2 * i);
+    paths.put(2 * i, chain(chains + i));
+    REQUIRE_FALSE(paths.take(chain(i)));
+    REQUIRE(paths.take(chain(chains + i))->id == 2 * i);
+  }
 }

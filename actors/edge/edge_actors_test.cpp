@@ -300,10 +300,13 @@ TEST_CASE("a switch that is full of paths refuses more, and gets room also from 
     need(id);
   CHECK(it.fast_path.all<dataplane::set_path>().size() == 4);
   CHECK(it.fast_path.all<dataplane::refuse>().at(0).reason == dataplane::drop_reason::table_full);
+  need(2);
   it.pass(3 * idle_path_look);
   CHECK(std::ranges::count_if(it.fast_path.all<dataplane::remove_path>(), &dataplane::remove_path::unless_used) == 4);
+  it.fast_path.orders.clear();
   need(10);
-  CHECK(it.fast_path.all<dataplane::set_path>().size() == 5);
+  need(2);
+  CHECK(it.fast_path.all<dataplane::set_path>().size() == 2);
 }
 
 /// Its key in the store.

@@ -45,13 +45,21 @@ caf::behavior edge_controller::make_behavior() {
   grant_lease();
   watch_catalogue();
   watch_paths();
+  fill_reserve();
   return caf::message_handler{
+      [this](runtime::sweep_atom) { fill_reserve(); },
       [this](runtime::tick_atom) { lease_held_ ? renew_lease() : grant_lease(); },
       [this](caf::update_atom) { reconcile(); },
       [this](const agent_started&) { bind(); },
       [this](const visitor_news& host) { welcome(host); },
   }
       .or_else(store_.handler());
+}
+
+/// Not at once: an edge that starts again has ports to open and flows to decide.
+void edge_controller::fill_reserve() {
+  if (settings_.reserve->fill())
+    delayed_send(this, std::chrono::milliseconds{1}, runtime::sweep_atom_v);
 }
 
 // --- The lease
@@ -276,6 +284,7 @@ void edge_controller::start_module(const std::string& name, const service_bindin
   settings.flow_capacity = settings_.flow_capacity;
   settings.seed = hash_text(settings_.node, settings_.lease);
   settings.traces = settings_.traces;
+  settings.reserve = settings_.reserve;
   settings.left_rows = settings_.left_rows;
   settings_.left_rows->open(name);
   runtime::child_spec spec;

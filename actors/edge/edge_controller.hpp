@@ -34,6 +34,8 @@ struct edge_controller_settings {
   std::size_t flow_capacity = 0;
   /// Of the service modules.
   std::shared_ptr<trace_book> traces = std::make_shared<trace_book>();
+  /// Filled by the controller, between its other work.
+  std::shared_ptr<flow_reserve> reserve = std::make_shared<flow_reserve>();
   std::shared_ptr<actors::left_rows> left_rows = std::make_shared<actors::left_rows>();
   /// The EIDs attached here, and where hosts are that appear here.
   std::vector<model::eid_mapping> mappings;
@@ -57,6 +59,7 @@ private:
     std::optional<std::chrono::steady_clock::time_point> renewed{};
   };
 
+  void fill_reserve();
   void grant_lease();
   void renew_lease();
   void keep_eids();

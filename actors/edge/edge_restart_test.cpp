@@ -151,6 +151,19 @@ TEST_CASE("flows end with an instance that has ended for good, unless their path
   CHECK(w.fast_path.all<dataplane::remove_path>().size() == (is_repaired ? 0 : 1));
 }
 
+TEST_CASE("no flow is ordered onto a path that the switch has been told to forget, however many took it before") {
+  world w;
+  w.publish_service();
+  w.raise(connection);
+  w.raise("tcp 10.1.0.7:51515 > 203.0.113.9:80");
+  REQUIRE(w.execute(store::erase_op{store::table::instances, "fw-1", {}}).ok());
+  w.pass(lost_path_patience + 1s);
+  REQUIRE(w.fast_path.all<dataplane::remove_path>().size() == 1);
+  w.raise("tcp 10.1.0.7:51516 > 203.0.113.9:80");
+  CHECK(w.fast_path.all<dataplane::install_flow>().size() == 2);
+  CHECK(w.fast_path.all<dataplane::refuse>().size() == 1);
+}
+
 TEST_CASE("a switch keeps the EIDs that it has until a new agent has read all of them") {
   world w;
   const auto eid = parse_prefix("10.2.0.0/24").value();

@@ -124,6 +124,30 @@ TEST_CASE("the row of a flow follows its initiator, and keeps its path") {
   CHECK_FALSE(w.published(first));
 }
 
+TEST_CASE("the row of a flow that follows its initiator stays its service's") {
+  world_with_flow w;
+  const auto key = model::keys::flow(0, w.end.forward);
+  auto other = w.web;
+  other.name = "other";
+  w.put(store::table::catalogue, model::keys::service("other"), model::encode(other));
+  const model::flow_record theirs{"other", "e2", w.end.path + 2, w.end.forward, 0};
+  w.put(store::table::paths, model::keys::path(theirs.path),
+        model::encode(model::service_path{theirs.path, "other", {"fw-1"}}));
+  w.put(store::table::flows, key, model::encode(theirs));
+  w.pass(1s);
+  w.tell(dataplane::flow_listed{0, w.end.forward, w.end.path, dataplane::roamed::here});
+  w.pass(1s);
+  CHECK(w.published(first) == model::flow_record{"other", "e1", theirs.path, w.end.forward, 0});
+  CHECK(w.execute(store::get_op{store::table::flows, key}).found->lease == 77);
+  CHECK(w.fast_path.all<dataplane::install_flow>().back().path == theirs.path);
+
+  w.end.path = theirs.path;
+  w.tell(w.end);
+  caf::anon_send(w.e1.directory->find(edge_names::service_module("e1", "web")), lease_regained{});
+  w.pass(1s);
+  CHECK_FALSE(w.published(first));
+}
+
 TEST_CASE("the edge that an initiator has left leaves the row to the next") {
   world_with_flow w;
   w.tell(dataplane::flow_listed{0, w.end.forward, w.end.path, dataplane::roamed::here});

@@ -5,6 +5,31 @@
 
 namespace glocal::actors {
 
+bool flow_reserve::fill() {
+  const std::lock_guard lock{mutex_};
+  if (missing_ == 0)
+    return false;
+  spare_.push_back(std::make_unique<remembered_flow[]>(chunk_flows));
+  --missing_;
+  return true;
+}
+
+flow_reserve::chunk flow_reserve::take() {
+  const std::lock_guard lock{mutex_};
+  if (spare_.empty()) {
+    missing_ -= missing_ > 0 ? 1 : 0;
+    return std::make_unique<remembered_flow[]>(chunk_flows);
+  }
+  auto out = std::move(spare_.back());
+  spare_.pop_back();
+  return out;
+}
+
+std::size_t flow_reserve::spare_flows() const {
+  const std::lock_guard lock{mutex_};
+  return spare_.size() * chunk_flows;
+}
+
 std::uint64_t flow_memory::hash_of(const connection_key& wanted) noexcept {
   return hash_value(wanted.tuple.canonical(), private_hash_seed() ^ wanted.tenant);
 }
@@ -22,8 +47,12 @@ remembered_flow* flow_memory::find(const connection_key& wanted, std::uint64_t h
 }
 
 void flow_memory::send_for(std::span<const std::uint64_t> hashes) const noexcept {
-  for (const auto hash : hashes)
-    prefetch_line(parts_[hash >> 56].line_of(static_cast<std::uint32_t>(hash)));
+  constexpr std::uint32_t usual_search = 6; // places, of which a line has eight
+  for (const auto hash : hashes) {
+    const auto& among = parts_[hash >> 56];
+    prefetch_far(among.line_of(static_cast<std::uint32_t>(hash)));
+    prefetch_far(among.line_of(static_cast<std::uint32_t>(hash) + usual_search));
+  }
 }
 
 remembered_flow& flow_memory::add(const remembered_flow& flow, std::uint64_t hash) {
@@ -33,7 +62,7 @@ remembered_flow& flow_memory::add(const remembered_flow& flow, std::uint64_t has
     free_.pop_back();
   } else {
     if (ever_used_ == pool_.size() * chunk)
-      pool_.push_back(std::make_unique<remembered_flow[]>(chunk));
+      pool_.push_back(reserve_->take());
     number = ++ever_used_;
   }
   part_of(hash).insert(static_cast<std::uint32_t>(hash), number);

@@ -14,6 +14,7 @@
 
 #include <array>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <span>
 #include <vector>
@@ -39,8 +40,34 @@ struct remembered_flow {
 };
 static_assert(sizeof(remembered_flow) == 64);
 
+/// Memory for an edge's flows that has been used once before its modules need it. A page that is used for the first
+/// time stops a virtual machine for milliseconds: a sixth of the actors' time while the number of flows grew.
+/// Threading: any.
+class flow_reserve {
+public:
+  static constexpr std::size_t chunk_flows = 4096;
+  using chunk = std::unique_ptr<remembered_flow[]>;
+
+  /// For so many flows, once it is filled.
+  explicit flow_reserve(std::size_t flows = 0) noexcept : missing_{(flows + chunk_flows - 1) / chunk_flows} {}
+
+  /// By one chunk. False when there have been enough.
+  bool fill();
+  /// One of the reserve, or a new one. It does not come back: the heap keeps what is freed.
+  [[nodiscard]] chunk take();
+  [[nodiscard]] std::size_t spare_flows() const;
+
+private:
+  mutable std::mutex mutex_;
+  std::size_t missing_;
+  std::vector<chunk> spare_;
+};
+
 class flow_memory {
 public:
+  flow_memory() : flow_memory{std::make_shared<flow_reserve>()} {}
+  explicit flow_memory(std::shared_ptr<flow_reserve> reserve) noexcept : reserve_{std::move(reserve)} {}
+
   /// Of a connection, the same in either direction. Cost: some 20 ns, so who asks several times keeps it.
   [[nodiscard]] static std::uint64_t hash_of(const connection_key& wanted) noexcept;
   /// By its tuple in either direction; nullptr when it is not there. Pointers last until the flow is taken out.
@@ -73,7 +100,7 @@ public:
   static constexpr std::size_t parts = 256;
 
 private:
-  static constexpr std::size_t chunk = 4096;
+  static constexpr std::size_t chunk = flow_reserve::chunk_flows;
   /// Numbers of flows in the pool, from 1 on.
   using part = hash_places<std::uint32_t>;
 
@@ -86,7 +113,8 @@ private:
   }
 
   std::array<part, parts> parts_;
-  std::vector<std::unique_ptr<remembered_flow[]>> pool_;
+  std::shared_ptr<flow_reserve> reserve_;
+  std::vector<flow_reserve::chunk> pool_;
   /// Of the pool, those that came back, and how many were ever in use.
   std::vector<std::uint32_t> free_;
   std::uint32_t ever_used_ = 0;

@@ -30,6 +30,25 @@ TEST_CASE("flows are remembered by either direction of their connection") {
   CHECK(flows.size() == 0);
 }
 
+TEST_CASE(
+    "memories share a reserve, which is filled with what they have not taken yet, and do without when it is gone") {
+  constexpr auto chunk = flow_reserve::chunk_flows;
+  const auto reserve = std::make_shared<flow_reserve>(2 * chunk + 1);
+  flow_memory early{reserve}, late{reserve};
+  early.add({numbered(0), 2, 1});
+  while (reserve->fill()) {
+  }
+  CHECK(reserve->spare_flows() == 2 * chunk);
+  late.add({numbered(0), 4, 1});
+  CHECK(reserve->spare_flows() == chunk);
+  for (std::uint32_t i = 1; i < 3 * chunk; ++i)
+    late.add({numbered(i), 4, 1});
+  CHECK(reserve->spare_flows() == 0);
+  CHECK_FALSE(reserve->fill());
+  CHECK(late.find(numbered(3 * chunk - 1)) != nullptr);
+  CHECK(early.find(numbered(0))->path == 2);
+}
+
 TEST_CASE("a memory answers as a map does, whatever came and went before") {
   const auto* given = std::getenv("GLOCAL_SEED");
   const auto seed = given != nullptr ? std::strtoull(given, nullptr, 10) : 20261221;

@@ -61,6 +61,7 @@ struct service_module_settings {
   /// Of the random choices.
   std::uint64_t seed = 0;
   std::shared_ptr<trace_book> traces = std::make_shared<trace_book>();
+  std::shared_ptr<flow_reserve> reserve = std::make_shared<flow_reserve>();
   std::shared_ptr<actors::left_rows> left_rows = std::make_shared<actors::left_rows>();
 };
 
@@ -202,7 +203,7 @@ private:
   std::map<std::vector<std::string>, std::vector<proposed_flow>> awaiting_path_;
   /// Those whose publication the store has not answered in full, as they were sent.
   std::list<std::vector<proposed_flow>> proposed_;
-  flow_memory flows_;
+  flow_memory flows_{settings_.reserve};
   flow_eraser eraser_{*this, store_, settings_.edge, keeper_of_flows()};
   /// Of the flows that are decided or remembered just now, in their order.
   std::vector<std::uint64_t> hashes_;

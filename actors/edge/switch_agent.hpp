@@ -223,6 +223,8 @@ private:
     bool is_used = true;
   };
   std::unordered_map<model::path_id, programmed_path> programmed_;
+  /// Some of those that are marked as used: a new flow's look among all took a twentieth of the actors' time.
+  std::array<std::optional<model::path_id>, 2048> used_lately_;
   /// Paths in the switch that is_lost() is true of, and since when.
   std::map<model::path_id, std::chrono::steady_clock::time_point> lost_;
   bool looks_for_idle_ = false, has_said_full_ = false;

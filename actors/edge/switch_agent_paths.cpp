@@ -16,10 +16,14 @@ namespace glocal::actors {
 using namespace dataplane;
 
 switch_agent::path_wait* switch_agent::wait_for_path(model::path_id id) {
+  auto& lately = used_lately_[id / 2 % used_lately_.size()];
+  if (lately == id)
+    return nullptr;
   const auto known = programmed_.find(id);
   if (known == programmed_.end())
     return &awaited_[id];
   known->second.is_used = true;
+  lately = id;
   return nullptr;
 }
 
@@ -181,6 +185,7 @@ void switch_agent::forget_idle_paths() {
   // Flows from before a restart are on paths and not counted there, until a packet of theirs comes or they end.
   const bool is_known = counted.flows_waiting.value() == 0;
   std::vector<model::path_id> idle, uncounted;
+  used_lately_ = {};
   for (auto& [id, path] : programmed_) {
     if (std::exchange(path.is_used, false)) // what was installed just now may not be counted yet
       continue;
@@ -259,6 +264,7 @@ void switch_agent::unprogram(model::path_id id, const counters& counted, bool un
   take_tags(id);
   if (is_idle(id, counted))
     settings_.accounts->release(id, counted);
+  used_lately_[id / 2 % used_lately_.size()].reset();
   programmed_.erase(id);
 }
 

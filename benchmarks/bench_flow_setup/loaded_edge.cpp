@@ -186,6 +186,9 @@ void loaded_edge::start_actors(const edge_plan& plan) {
   edge_controller_settings controller;
   controller.node = edge_name;
   controller.flow_capacity = plan.flows;
+  controller.reserve = std::make_shared<flow_reserve>(plan.flows);
+  while (controller.reserve->fill()) { // as it is some seconds after an edge's start
+  }
   controller.lease = edge_lease;
   controller.mappings = {{0, parse_prefix("10.1.0.0/16").value(), edge_name, rloc_here, {}}};
   std::vector<runtime::child_spec> children;
