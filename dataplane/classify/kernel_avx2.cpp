@@ -74,9 +74,9 @@ void append(std::uint64_t*& end, __m256i which, __m256i items) noexcept {
 /// match_two() for four leaves. Has copies of what it needs of the burst: they would be read again after each store.
 class four_leaves {
 public:
-  explicit four_leaves(const burst<4>& of) noexcept
-      : arena_{of.arena},
-        templates_{of.templates}, keys_{reinterpret_cast<const std::byte*>(of.keys)}, live_{all(1ULL << of.live_bit)} {}
+  four_leaves(const burst<4>& of, bool is_cached) noexcept
+      : arena_{of.arena}, templates_{of.templates}, keys_{reinterpret_cast<const std::byte*>(of.keys)},
+        live_{all(1ULL << of.live_bit)}, is_cached_{is_cached} {}
 
   struct outcome {
     __m256i rank, second_payload;
@@ -108,7 +108,7 @@ public:
     const four_words offsets{offset_of(items)};
 #pragma GCC unroll 4
     for (const auto offset : offsets.word)
-      prefetch_far(arena_ + offset + 64 * line);
+      send_for(is_cached_, arena_ + offset + 64 * line);
   }
   [[gnu::always_inline]] void ask_for_rest(__m256i items) const noexcept {
     ask_for(items, 0);
@@ -139,12 +139,13 @@ private:
   const packed_v4* templates_;
   const std::byte* keys_;
   __m256i live_;
+  bool is_cached_;
 };
 
 /// As compare_one_by_one().
 template <bool Exact>
 void compare_by_fours(burst<4>& of, work_list& leaves) noexcept {
-  const four_leaves rules{of};
+  const four_leaves rules{of, of.forest.is_cached};
   const auto count = leaves.count;
   store_four(leaves.item + count, all(0));
   auto* remaining = leaves.item;
@@ -164,7 +165,7 @@ void compare_by_fours(burst<4>& of, work_list& leaves) noexcept {
 }
 
 /// As stream_one_by_one().
-template <class Ask>
+template <bool IsCached, class Ask>
 [[gnu::noinline]] void stream_by_fours(burst<4>& of, const Ask& asks, work_list& entries, pending_places& to) noexcept {
   constexpr std::size_t ahead = 32; // 8: 7 % slower among 100,000 rules; 64: a tenth among a million
   const auto ask = asks;            // a copy stays in registers
@@ -172,10 +173,10 @@ template <class Ask>
   const auto* arena = of.arena;
 #pragma GCC unroll 2
   for (std::size_t i = 0; i < packets; ++i)
-    entries.item[i] = ask(i);
+    entries.item[i] = ask(IsCached, i);
   store_four(entries.item + packets, all(0));
 
-  const four_leaves rules{of};
+  const four_leaves rules{of, IsCached};
   auto *nodes = to.nodes.item, *marked = to.marked.item, *remaining = to.leaves.item;
   // Each packet has a leaf: one without rules where its entry leads elsewhere.
   const auto follow = [&](std::size_t i) {
@@ -211,7 +212,7 @@ struct isa : steps_one_by_one<isa<FastPext>> {
   template <std::size_t Words, class Ask>
   static void stream(burst<Words>& of, const Ask& ask, work_list& entries, pending_places& to) noexcept {
     if constexpr (Words == 4)
-      stream_by_fours(of, ask, entries, to);
+      of.forest.is_cached ? stream_by_fours<true>(of, ask, entries, to) : stream_by_fours<false>(of, ask, entries, to);
     else
       stream_one_by_one<Words, isa>(of, ask, entries, to);
   }

@@ -45,11 +45,11 @@ struct eight_words {
 };
 
 /// Asks for a line at each of eight offsets.
-void prefetch_all(const std::byte* arena, __m512i offsets) noexcept {
+void prefetch_all(bool is_cached, const std::byte* arena, __m512i offsets) noexcept {
   const eight_words at{offsets};
 #pragma GCC unroll 8
   for (const auto one : at.word)
-    prefetch_far(arena + one);
+    send_for(is_cached, arena + one);
 }
 
 /// match_two() for eight leaves of IPv4. Has copies of what it needs of the burst: they would be read again after each
@@ -91,9 +91,9 @@ public:
   }
 
   /// Asks for the next line of those leaves, and for the one behind where they have it.
-  [[gnu::always_inline]] void ask_for_rest(__mmask8 which, __m512i rest) const noexcept {
-    prefetch_all(arena_, _mm512_maskz_mov_epi64(which, offset_of(rest)));
-    prefetch_all(arena_, _mm512_maskz_add_epi64(which & has_more_than(rest, 2), offset_of(rest), all(64)));
+  [[gnu::always_inline]] void ask_for_rest(bool is_cached, __mmask8 which, __m512i rest) const noexcept {
+    prefetch_all(is_cached, arena_, _mm512_maskz_mov_epi64(which, offset_of(rest)));
+    prefetch_all(is_cached, arena_, _mm512_maskz_add_epi64(which & has_more_than(rest, 2), offset_of(rest), all(64)));
   }
 
 private:
@@ -170,19 +170,18 @@ void compare_by_eights(burst<4>& of, work_list& leaves) noexcept {
     const auto best = _mm512_i64gather_epi64(_mm512_srli_epi64(items, packet_shift), of.best, 8) & all(class_mask);
     const auto goes_on = _mm512_mask_cmpge_epu64_mask(found.has_more, found.second_payload, best);
     append(leaves, goes_on, found.rest);
-    rules.ask_for_rest(goes_on, found.rest);
+    rules.ask_for_rest(of.forest.is_cached, goes_on, found.rest);
   }
 }
 
-/// As stream_one_by_one().
-template <class Ask>
+/// As stream_one_by_one(). To ask for each line whether the forest is cached took a tenth of the time where it is.
+template <bool IsCached, class Ask>
 [[gnu::noinline]] void stream_by_eights(burst<4>& of, const Ask& asks, work_list& entries,
                                         pending_places& to) noexcept {
-  constexpr std::size_t ahead = 32; // 24 to 64 are about as good
-  const auto ask = asks;            // a copy stays in registers
+  constexpr std::size_t ahead = IsCached ? 24 : 64; // 32 takes 4 % longer among a million rules
+  const auto ask = asks;                            // a copy stays in registers
   const auto packets = of.packets;
   const auto* arena = of.arena;
-  const bool is_cached = of.forest.is_cached;
   const eight_leaves rules{of};
   alignas(64) std::uint64_t words[max_classify_burst];
   _mm512_storeu_si512(entries.item + packets, all(0));
@@ -190,10 +189,10 @@ template <class Ask>
     if (from + 8 <= packets) {
 #pragma GCC unroll 8
       for (std::size_t k = 0; k < 8; ++k)
-        entries.item[from + k] = ask(from + k);
+        entries.item[from + k] = ask(IsCached, from + k);
     } else {
       for (; from < packets; ++from)
-        entries.item[from] = ask(from);
+        entries.item[from] = ask(IsCached, from);
     }
   };
   // No gather: it is microcode. Only a leaf's first line: among a million rules each costs 10 ns, read or not.
@@ -202,7 +201,7 @@ template <class Ask>
     for (std::size_t k = 0; k < 8; ++k) {
       const auto word = entry::load(reinterpret_cast<const std::uint64_t*>(arena) + (entries.item[from + k] >> 8));
       words[from + k] = word;
-      prefetch_far(arena + std::uint64_t{entry::base(word)} * sizeof(packed_v4));
+      send_for(IsCached, arena + std::uint64_t{entry::base(word)} * sizeof(packed_v4));
     }
   };
   // Each packet has a leaf: one without rules where its entry leads elsewhere.
@@ -215,8 +214,8 @@ template <class Ask>
     const auto found = rules.match(_mm512_maskz_mov_epi64(_mm512_testn_epi64_mask(word, all(entry::kind_mask)), item));
     _mm512_storeu_si512(of.best + from, found.rank);
     append(to.leaves, found.has_more, found.rest);
-    if (!is_cached)
-      rules.ask_for_rest(found.has_more, found.rest);
+    if constexpr (!IsCached)
+      rules.ask_for_rest(IsCached, found.has_more, found.rest);
   };
   for (std::size_t i = 0; i < packets + 2 * ahead; i += 8) {
     if (i < packets)
@@ -232,7 +231,8 @@ struct isa {
   template <std::size_t Words, class Ask>
   static void stream(burst<Words>& of, const Ask& ask, work_list& entries, pending_places& to) noexcept {
     if constexpr (Words == 4)
-      stream_by_eights(of, ask, entries, to);
+      of.forest.is_cached ? stream_by_eights<true>(of, ask, entries, to)
+                          : stream_by_eights<false>(of, ask, entries, to);
     else
       stream_one_by_one<Words, isa>(of, ask, entries, to);
   }
@@ -278,12 +278,12 @@ struct isa {
       append(to.marked, is_marked, place);
       const auto slot = _mm512_maskz_and_epi64(is_leaf | is_marked, word, all(0xffff'ffff));
       const auto line = _mm512_slli_epi64(slot, Words == 4 ? 5 : 6);
-      prefetch_all(of.arena, line);
+      prefetch_all(of.forest.is_cached, of.arena, line);
       if (!of.asks_for_second_line())
         continue;
       const auto has_second = _mm512_mask_cmpgt_epu64_mask(is_leaf, _mm512_and_si512(word, all(info_bits)),
                                                            all(rules_of_line<Words> << entry::info_shift));
-      prefetch_all(of.arena, _mm512_mask_add_epi64(line, has_second, line, all(64)));
+      prefetch_all(of.forest.is_cached, of.arena, _mm512_mask_add_epi64(line, has_second, line, all(64)));
     }
   }
 

@@ -98,6 +98,14 @@ struct burst {
   }
 };
 
+/// A line of a forest. Of one that is in the cache, prefetch_far() would cost a fifth of the lookups.
+[[gnu::always_inline]] inline void send_for(bool is_cached, const void* line) noexcept {
+  if (is_cached)
+    prefetch_line(line);
+  else
+    prefetch_far(line);
+}
+
 template <std::size_t Words>
 std::uint64_t load_payload(const std::byte* slot) noexcept {
   return __atomic_load_n(reinterpret_cast<const std::uint64_t*>(slot) + Words - 1, __ATOMIC_RELAXED);
@@ -126,9 +134,9 @@ void follow_one_by_one(const burst<Words>& of, const work_list& entries, pending
     leaves += is_leaf;
     const auto* line =
         of.arena + (std::uint64_t{entry::base(word)} * slot_bytes & mask_of(is_leaf | (alive & has_marks)));
-    prefetch_far(line);
+    send_for(of.forest.is_cached, line);
     if (of.asks_for_second_line())
-      prefetch_far(line + (mask_of(is_leaf & (info > rules_of_line<Words>)) & 64));
+      send_for(of.forest.is_cached, line + (mask_of(is_leaf & (info > rules_of_line<Words>)) & 64));
   }
   to.nodes.count = nodes;
   to.leaves.count = leaves;
@@ -180,9 +188,9 @@ void compare_one_by_one(burst<Words>& of, work_list& leaves) noexcept {
     leaves.item[remaining] = item + 2 - (2ULL << entry::info_shift);
     remaining += goes_on;
     const auto* next = first + (mask_of(goes_on) & 2 * slot_bytes);
-    prefetch_far(next);
+    send_for(of.forest.is_cached, next);
     if (!of.forest.is_cached)
-      prefetch_far(next + (mask_of(goes_on) & 64));
+      send_for(of.forest.is_cached, next + (mask_of(goes_on) & 64));
   }
   leaves.count = remaining;
 }
@@ -204,7 +212,7 @@ void compare_to_the_end(burst<Words>& of, work_list& leaves) noexcept {
     while (compare_two<Words, Isa, Exact>(of, packet, key, first, left)) {
       first += 2 * slot_bytes;
       left -= 2;
-      prefetch_far(first + 4 * slot_bytes);
+      send_for(of.forest.is_cached, first + 4 * slot_bytes);
     }
   }
   leaves.count = 0;
@@ -221,7 +229,7 @@ void stream_one_by_one(burst<Words>& of, const Ask& ask, work_list& entries, pen
   constexpr std::size_t ahead = 8;
   const auto packets = of.packets;
   const auto* words = reinterpret_cast<const std::uint64_t*>(of.arena);
-  const bool asks_for_second_line = of.asks_for_second_line();
+  const bool is_cached = of.forest.is_cached, asks_for_second_line = of.asks_for_second_line();
   std::size_t nodes = 0, marked = 0, remaining = 0;
   // As follow_one_by_one(), but that each packet has a leaf: one without rules where its entry leads elsewhere.
   const auto follow = [&](std::size_t packet) {
@@ -235,9 +243,9 @@ void stream_one_by_one(burst<Words>& of, const Ask& ask, work_list& entries, pen
     const auto leaf = word & entry::place_mask & ~mask_of(is_node | has_marks);
     to.leaves.item[packet] = leaf | packet << packet_shift;
     const auto* line = of.arena + (std::uint64_t{entry::base(word)} * slot_bytes & ~mask_of(is_node));
-    prefetch_far(line);
+    send_for(is_cached, line);
     if (asks_for_second_line)
-      prefetch_far(line + (mask_of((leaf >> entry::info_shift) > rules_of_line<Words>) & 64));
+      send_for(is_cached, line + (mask_of((leaf >> entry::info_shift) > rules_of_line<Words>) & 64));
   };
   const auto compare = [&](std::size_t packet) {
     const auto item = to.leaves.item[packet];
@@ -249,13 +257,13 @@ void stream_one_by_one(burst<Words>& of, const Ask& ask, work_list& entries, pen
     const bool goes_on = (left > 2) & (found.rank == 0);
     remaining += goes_on;
     const auto* next = first + (mask_of(goes_on) & 2 * slot_bytes);
-    prefetch_far(next);
-    if (!of.forest.is_cached)
-      prefetch_far(next + (mask_of(goes_on) & 64));
+    send_for(is_cached, next);
+    if (!is_cached)
+      send_for(is_cached, next + (mask_of(goes_on) & 64));
   };
   for (std::size_t i = 0; i < packets + 2 * ahead; ++i) {
     if (i < packets)
-      entries.item[i] = ask(i);
+      entries.item[i] = ask(is_cached, i);
     if (i >= ahead && i - ahead < packets)
       follow(i - ahead);
     if (i >= 2 * ahead)
@@ -377,9 +385,9 @@ private:
     const shape how = of_.forest.shapes[entry::info(root)];
     const auto table = std::uint64_t{base} * Words;
     // By copies, which are not read again after each item that is written.
-    const auto ask = [table, how, keys = of_.keys, arena = of_.arena](std::size_t packet) {
+    const auto ask = [table, how, keys = of_.keys, arena = of_.arena](bool is_cached, std::size_t packet) {
       const auto at = table + index_of(keys[packet], how);
-      prefetch_far(reinterpret_cast<const std::uint64_t*>(arena) + at);
+      send_for(is_cached, reinterpret_cast<const std::uint64_t*>(arena) + at);
       return at << 8 | packet;
     };
     if (is_first_) {
@@ -390,7 +398,7 @@ private:
       entries_.count = 0;
       Isa::choose(of_, rank, entries_);
       for (std::size_t i = 0; i < entries_.count; ++i)
-        entries_.item[i] = ask(entries_.item[i]);
+        entries_.item[i] = ask(of_.forest.is_cached, entries_.item[i]);
     }
     kept_.count = 0;
     // The same lines for all.
@@ -418,14 +426,14 @@ private:
       const auto table = std::uint64_t{base} * Words;
       const auto at = table + index_of(keys[packet], how);
       entries_.item[entries++] = at << 8 | packet;
-      prefetch_far(words + at);
+      send_for(of_.forest.is_cached, words + at);
       later_.item[later] = (table - Words) << 8 | packet;
       later += how.kept_below;
       kept_.item[kept] = kept_item(base, how.kept, packet);
       kept += how.kept != 0;
       // Without kept rules inline `kept_begin` is the header's line.
       const auto more = mask_of((how.kept | how.kept_below) != 0);
-      prefetch_far(words + ((std::uint64_t{kept_begin(base, how.kept)} * Words & more) | (at & ~more)));
+      send_for(of_.forest.is_cached, words + ((std::uint64_t{kept_begin(base, how.kept)} * Words & more) | (at & ~more)));
     }
     entries_.count = entries;
     kept_.count = kept;
@@ -451,7 +459,7 @@ private:
           (left != 0) & (hit == 0) & ((word >> payload::class_shift) >= (better >> payload::class_shift));
       picks_.item[going_on] = item ^ (can ^ left) << entry::info_shift;
       going_on += goes_on;
-      prefetch_far(rules + (first_of(left) * slot_bytes & mask_of(goes_on)));
+      send_for(of_.forest.is_cached, rules + (first_of(left) * slot_bytes & mask_of(goes_on)));
     }
     picks_.count = going_on;
   }
@@ -472,7 +480,7 @@ private:
       const auto rules = std::uint64_t{base} + 1;
       picks_.item[picks_.count] = rules | can << entry::info_shift | packet << packet_shift;
       picks_.count += can != 0;
-      prefetch_far(of_.arena + ((rules + first_of(can)) * slot_bytes & mask_of(can != 0)));
+      send_for(of_.forest.is_cached, of_.arena + ((rules + first_of(can)) * slot_bytes & mask_of(can != 0)));
     }
     at_.marked.count = 0;
   }
