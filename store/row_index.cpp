@@ -30,13 +30,13 @@ void row_index::send_for(std::span<const std::string_view> keys) const noexcept 
   std::array<const row*, keys_together> rows;
   std::ranges::transform(keys, hashes.begin(), hash_of);
   for (std::size_t i = 0; i < keys.size(); ++i)
-    prefetch_far(places_.line_of(hashes[i]));
+    prefetch_line(places_.line_of(hashes[i]));
   std::size_t found = 0;
   for (std::size_t i = 0; i < keys.size(); ++i)
     if (const auto* likely = places_.find(hashes[i], [](const row*) { return true; }))
-      prefetch_far(rows[found++] = likely);
+      prefetch_line(rows[found++] = likely);
   for (std::size_t i = 0; i < found; ++i)
-    prefetch_far(rows[i]->now.line());
+    prefetch_line(rows[i]->now.line());
   for (std::size_t i = 0; i < found; ++i)
     rows[i]->now.send_for_all();
 }

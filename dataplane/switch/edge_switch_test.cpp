@@ -214,6 +214,16 @@ TEST_CASE("answers to what is held no more do no harm") {
   CHECK(it.new_drops() == "none");
 }
 
+TEST_CASE("an answer about another flow does not take what is held onto that flow's path") {
+  edge it;
+  it.receive(host, request(1).build());
+  auto asked = it.packet_ins().at(0);
+  asked.tuple.source_port = 2;
+  decide(it, asked, elsewhere());
+  CHECK(it.sent().empty());
+  CHECK(it.new_drops() == "decision_refused 1");
+}
+
 TEST_CASE("an answer without its path drops what is held") {
   edge it;
   it.receive(host, request().build());
