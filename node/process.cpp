@@ -242,7 +242,8 @@ std::string shown(const std::vector<std::string>& argv) {
 
 std::optional<process_identity> identify(pid_t pid) {
   std::ifstream stream{"/proc/" + std::to_string(pid) + "/stat"};
-  const std::string line{std::istreambuf_iterator<char>{stream}, {}};
+  std::string line;
+  std::getline(stream, line, '\0'); // not by its buffer, which throws when the process has gone since it was opened
   // The name, field 2, is in brackets and may hold anything, brackets too: fields count from the last one.
   const auto close = line.rfind(')');
   if (close == std::string::npos)

@@ -2,6 +2,9 @@
 
 #include <catch2/catch.hpp>
 
+#include <future>
+
+#include <sys/wait.h>
 #include <unistd.h>
 
 namespace glocal::node {
@@ -80,6 +83,19 @@ TEST_CASE("a process is identified by pid and start time") {
   CHECK(alive(*self));
   CHECK_FALSE(alive({self->pid, self->start_time + 1}));
   CHECK_FALSE(alive({}));
+}
+
+TEST_CASE("a process that goes while it is looked at is gone, and no error") {
+  for (int round = 0; round < 300; ++round) {
+    const auto child = ::fork();
+    if (child == 0)
+      ::_exit(0);
+    REQUIRE(child > 0);
+    const auto reaped = std::async(std::launch::async, [child] { ::waitpid(child, nullptr, 0); });
+    while (reaped.wait_for(0s) != std::future_status::ready)
+      (void)identify(child);
+    REQUIRE_FALSE(identify(child));
+  }
 }
 
 } // namespace glocal::node
