@@ -75,9 +75,9 @@ public:
   void prefetch_second(std::uint64_t hash) const noexcept {
     const auto at = locate(hash);
     const auto& first = buckets_[at.first];
-    const bool is_needed = (first.header.load(std::memory_order_relaxed) >= one_elsewhere) |
-                           (first.key(slots_per_bucket - 1, Words - 1).load(std::memory_order_relaxed) != 0);
-    prefetch_far(&buckets_[is_needed ? at.second : at.first]);
+    const auto elsewhere = first.header.load(std::memory_order_relaxed) / one_elsewhere;
+    const auto last_key = first.key(slots_per_bucket - 1, Words - 1).load(std::memory_order_relaxed);
+    prefetch_far(&buckets_[(elsewhere | last_key) != 0 ? at.second : at.first]);
   }
   [[nodiscard]] bool look_second(const std::uint64_t* key, std::uint64_t hash, content& out) const noexcept
       requires(Words == 3);
