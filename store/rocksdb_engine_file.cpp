@@ -8,8 +8,10 @@
 #include <rocksdb/table.h>
 
 #include <algorithm>
-#include <cstring>
+#include <array>
+#include <bit>
 #include <map>
+#include <numeric>
 #include <vector>
 
 namespace glocal::store {
@@ -56,7 +58,7 @@ public:
 private:
   /// Rows were written to long ago: a look at one that is not sent for takes as long as all else that is done with it.
   static constexpr std::size_t sent_for_together = 32, written_ahead = 4;
-  static constexpr std::size_t sorted_together = 1024;
+  static constexpr std::size_t digit_bytes = 7, sorted_by_comparing = 24;
   /// A change is gathered in one step, sorted in another and written in a third: so many take some 30 us. A whole slot
   /// took 5 ms, and who waited for the processor as long.
   static constexpr std::size_t steps_between_pauses = 128;
@@ -85,6 +87,7 @@ private:
     }
     const auto count = steps_ - begun;
     sorted_at_ = steps_ + count;
+    keys_.append(sizeof(place::digit), '\0'); // digit_of reads so far
     sort(order_, 0);
     steps_ = sorted_at_;
     auto status =
@@ -97,7 +100,11 @@ private:
       // A link is made once: of one that came and went, as that of each status does, no file has anything.
       if (changes_[order_[i].change].ends_link && i + 1 < order_.size() && order_[i + 1].change == order_[i].change)
         continue;
-      const auto& later = changes_[order_[std::min(i + written_ahead, order_.size() - 1)].change];
+      const auto ahead = [&](std::size_t by) -> const change& {
+        return changes_[order_[std::min(i + by, order_.size() - 1)].change];
+      };
+      prefetch_piece(&ahead(2 * written_ahead), sizeof(change) - 1);
+      const auto& later = ahead(written_ahead);
       prefetch_piece(values_.data() + later.value, later.value_size);
       prefetch_piece(keys_.data() + later.key, later.key_size);
       const auto& each = changes_[order_[i].change];
@@ -135,40 +142,56 @@ private:
   /// most of their bytes: to compare them whole was a fifth of the engine's time.
   /// REQUIRES: the keys of `some` have their first `shared` bytes in common.
   void sort(std::span<place> some, std::size_t shared) {
-    constexpr std::size_t digit_bytes = sizeof(place::digit) - 1;
-    if (some.size() < 2)
-      return;
-    bool differ = false;
-    for (auto& each : some) {
-      const auto rest = key_of(changes_[each.change]).substr(shared, digit_bytes);
-      std::byte raw[sizeof each.digit] = {};
-      std::memcpy(raw, rest.data(), rest.size());
-      each.digit = load_be64(raw) | rest.size(); // a key that ends comes before one that goes on with zeros
-      differ |= each.digit != some.front().digit;
-    }
-    if (differ)
-      sort_digits(some);
+    for (auto& each : some)
+      each.digit = digit_of(changes_[each.change], shared);
+    sort_digits(some);
     for (auto begin = some.begin(), end = begin; begin != some.end(); begin = end) {
       end = std::find_if(begin, some.end(), [&](const place& other) { return other.digit != begin->digit; });
       const std::span alike{begin, end};
-      if ((begin->digit & 0xff) == digit_bytes)
+      if (alike.size() > 1 && (begin->digit & 0xff) == digit_bytes) {
         sort(alike, shared + digit_bytes);
-      else
-        std::ranges::fill(alike, std::ranges::max(alike, {}, &place::change));
+        continue;
+      }
+      std::ranges::fill(alike, std::ranges::max(alike, {}, &place::change));
+      if (steps_ < sorted_at_)
+        step();
     }
   }
 
-  /// In parts, with pauses between them.
+  /// Seven bytes of the key, and how many of them it has: one that ends comes before one that goes on with zeros.
+  [[nodiscard]] std::uint64_t digit_of(const change& of, std::size_t from) const noexcept {
+    const auto size = std::min(of.key_size - from, digit_bytes);
+    const auto word = load_be64(reinterpret_cast<const std::byte*>(keys_.data()) + of.key + from);
+    return (word & ~(~std::uint64_t{0} >> 8 * size)) | size;
+  }
+
+  /// A radix sort from the first bit in which digits differ. It keeps the order of equal ones, so links, which come in
+  /// their order, are done when they are apart from the rows. A flow takes the engine an eighth less than with
+  /// std::sort and without sending for `changes_`.
   void sort_digits(std::span<place> some) {
-    if (some.size() > sorted_together) {
-      const auto half = some.size() / 2;
-      std::ranges::nth_element(some, some.begin() + static_cast<std::ptrdiff_t>(half), {}, &place::digit);
-      sort_digits(some.first(half));
-      return sort_digits(some.subspan(half));
+    if (std::ranges::is_sorted(some, {}, &place::digit))
+      return;
+    if (some.size() <= sorted_by_comparing) {
+      std::ranges::sort(some, {}, &place::digit);
+      return;
     }
-    std::ranges::sort(some, {}, &place::digit);
-    for (auto left = std::min(some.size(), sorted_at_ - steps_); left > 0; --left)
-      step();
+    std::uint64_t differ = 0;
+    for (const auto& each : some)
+      differ |= each.digit ^ some.front().digit;
+    const auto shift = std::max(static_cast<int>(std::bit_width(differ)) - 8, 0);
+    const auto bucket = [shift](const place& of) { return static_cast<std::uint8_t>(of.digit >> shift); };
+    std::array<std::size_t, 256> next{};
+    for (const auto& each : some)
+      ++next[bucket(each)];
+    std::exclusive_scan(next.begin(), next.end(), next.begin(), std::size_t{0});
+    unsorted_.assign(some.begin(), some.end());
+    for (const auto& each : unsorted_)
+      some[next[bucket(each)]++] = each;
+    for (std::size_t begin = 0; const auto end : next) {
+      if (end - begin > 1)
+        sort_digits(some.subspan(begin, end - begin));
+      begin = end;
+    }
   }
 
   void step() {
@@ -189,7 +212,7 @@ private:
   rocksdb::SstFileWriter out_;
   std::string keys_, values_;
   std::vector<change> changes_;
-  std::vector<place> order_;
+  std::vector<place> order_, unsorted_;
 };
 
 } // namespace
