@@ -25,6 +25,14 @@ TEST_CASE("an edge tells its switch what is attached, whom to trust and which ru
   CHECK(model::decode<model::eid_mapping>(own.found->value)->node == "e1");
 }
 
+TEST_CASE("an edge takes the memory for its flows before they come, and its modules use it") {
+  world w;
+  w.publish_service();
+  CHECK(w.reserve->spare_flows() == 2 * flow_reserve::chunk_flows);
+  w.raise(connection);
+  CHECK(w.reserve->spare_flows() == flow_reserve::chunk_flows);
+}
+
 TEST_CASE("a new flow is decided, published and programmed with its path first") {
   world w;
   w.publish_service();

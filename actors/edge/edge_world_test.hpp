@@ -156,6 +156,7 @@ struct world {
     edge_controller_settings controller;
     controller.node = "e1";
     controller.traces = traces;
+    controller.reserve = reserve;
     controller.mappings = std::move(also_attached);
     controller.mappings.push_back({0, *parse_prefix("10.1.0.0/24"), "e1", rloc_of_e1});
     switch_agent_settings agent;
@@ -262,6 +263,7 @@ struct world {
   std::shared_ptr<trace_book> traces = std::make_shared<trace_book>();
   std::shared_ptr<path_accounts> accounts = std::make_shared<path_accounts>();
   std::shared_ptr<path_tags> tags = std::make_shared<path_tags>();
+  std::shared_ptr<flow_reserve> reserve = std::make_shared<flow_reserve>(2 * flow_reserve::chunk_flows);
   model::service web{"web", 0, 100, {}, {"firewall"}, policy::kind::least_loaded, model::fallback::drop};
   caf::actor e1_client, supervisor;
   dataplane::hold_id last_hold = 0;
