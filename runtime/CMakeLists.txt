@@ -20,9 +20,10 @@ glocal_library(glocal_frames
 glocal_test(frames_test SOURCES flow_control_test.cpp outbox_test.cpp run_queue_test.cpp shared_counter_test.cpp LINKS glocal_frames)
 
 glocal_library(glocal_runtime
-  SOURCES dead_letters.cpp directory.cpp envelope_codec.cpp errors.cpp in_memory_network.cpp observatory.cpp observed.cpp
-          peer_link.cpp peer_link_receive.cpp router.cpp simulation.cpp sockets.cpp supervisor.cpp switchboard.cpp
-          system.cpp tcp_connection.cpp tcp_network.cpp tcp_transport.cpp tls_filter.cpp tracer.cpp
+  SOURCES after_sockets.cpp dead_letters.cpp directory.cpp envelope_codec.cpp errors.cpp in_memory_network.cpp
+          observatory.cpp observed.cpp peer_link.cpp peer_link_receive.cpp router.cpp simulation.cpp sockets.cpp
+          supervisor.cpp switchboard.cpp system.cpp tcp_connection.cpp tcp_network.cpp tcp_transport.cpp tls_filter.cpp
+          tracer.cpp
   LINKS glocal_frames glocal_base glocal_schema glocal_tls CAF::core)
 target_precompile_headers(glocal_runtime REUSE_FROM glocal_caf_pch)
 

@@ -1,5 +1,6 @@
 // Workers and sockets together; run_queue_test.cpp has the rules between them.
 
+#include "runtime/after_sockets.hpp"
 #include "runtime/system.hpp"
 #include "runtime/tcp_transport.hpp"
 #include "runtime/test_actors.hpp"
@@ -65,4 +66,20 @@ TEST_CASE("a node whose workers are all busy with something long still answers i
   }
   end.set_value();
   CHECK(answer == "no such actor");
+}
+
+TEST_CASE("what an actor has put off until after the sockets comes, though nothing else happens") {
+  using later_atom = caf::atom_constant<caf::atom("later")>;
+  process idle{"idle"};
+  std::promise<void> done;
+  idle.system.spawn([&](caf::event_based_actor* self) -> caf::behavior {
+    send_after_sockets(self, later_atom::value);
+    return {[self, &done, left = 100](later_atom) mutable {
+      if (--left > 0)
+        return send_after_sockets(self, later_atom::value);
+      done.set_value();
+      self->quit();
+    }};
+  });
+  CHECK(done.get_future().wait_for(patience) == std::future_status::ready);
 }

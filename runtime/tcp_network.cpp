@@ -43,8 +43,9 @@ tcp_network::~tcp_network() {
 void tcp_network::start() {
   watch(wake_->descriptor(), EPOLLIN, wake_.get(), false);
   watch(listener_, EPOLLIN, this, false);
-  if (auto* jobs = jobs_of(context_.system); jobs != nullptr && jobs->attach(*this))
-    jobs_ = jobs;
+  jobs_ = jobs_of(context_.system); // before a worker may come and look
+  if (jobs_ != nullptr && !jobs_->attach(*this))
+    jobs_ = nullptr;
   guard_ = std::thread{[this] { guard(); }};
 }
 
@@ -111,6 +112,7 @@ void tcp_network::guard() {
 
 void tcp_network::serve(bool may_wait) {
   handle_posts();
+  may_wait = may_wait && (jobs_ == nullptr || !jobs_->has_jobs()); // a dial or a write that failed is news for actors
   const auto limit = may_wait && wake_->may_sleep() ? sleep_limit_ms(clock::now()) : 0;
   const auto count = ::epoll_wait(epoll_, events_.data(), static_cast<int>(events_.size()), limit);
   wake_->awake();

@@ -155,6 +155,11 @@ void replica::on(written_event& event) {
     acknowledge(false, 0);
 }
 
+void replica::on(spare_time_event&) {
+  if (has_put_off())
+    apply_committed();
+}
+
 void replica::on(flushed_event& event) {
   const auto index = std::min(event.index, applied_.index);
   out_.emplace_back(release_action{index});

@@ -69,6 +69,11 @@ public:
   [[nodiscard]] bool serving() const noexcept;
   /// What it has applied is, but for a moment, what is committed: good enough to watch.
   [[nodiscard]] bool is_current() const noexcept;
+  /// A backup that is told of a commit together with new entries brings these to the disk first. It applies what has
+  /// committed with a spare_time_event, or else the next tick; at once if it has a watcher of it.
+  [[nodiscard]] bool has_put_off() const noexcept {
+    return role_ == replica_role::follower && applied_.index < commit_;
+  }
   [[nodiscard]] std::size_t subscription_count() const noexcept { return watches_.subscription_count(); }
   [[nodiscard]] const member& self() const noexcept { return self_; }
   [[nodiscard]] epoch_number epoch() const noexcept { return epoch_; }
@@ -174,6 +179,7 @@ private:
   void on(register_set_event& event);
   void on(register_changed_event& event);
   void on(placement_event& event);
+  void on(spare_time_event&);
   void on(replica_message& message);
   [[nodiscard]] duration next_due() const;
   void see(const register_value& value);
@@ -248,6 +254,7 @@ private:
     return asked_to_take_over_ && since(*asked_to_take_over_) < options_.take_over_after;
   }
   void handle(const member&, stale_reply&) {}
+  [[nodiscard]] bool has_news_for_watchers() const;
   void acknowledge(bool rejected, log_index hint);
   void on(staged_event& event);
   bool has_snapshot_already(log_position at);

@@ -108,10 +108,12 @@ struct placement_event {
   /// The first of them should lead now, not only when there is need of another primary.
   bool lead = false;
 };
+/// Nobody waits for the processor now: time for what the replica has put off (replica::has_put_off).
+struct spare_time_event {};
 using replica_event =
     std::variant<batch_event, scan_event, subscribe_event, unsubscribe_event, renew_leases_event, revoke_lease_event,
                  tick_event, written_event, staged_event, flushed_event, disk_failed_event, register_read_event,
-                 register_set_event, register_changed_event, placement_event, replica_message>;
+                 register_set_event, register_changed_event, placement_event, spare_time_event, replica_message>;
 
 /// Cut the slot's log after `truncate_after` if given, then append `entries`. Answer written_event when it is durable.
 /// Writes of one slot happen in their order.

@@ -180,6 +180,44 @@ TEST_CASE("who watches at a backup hears of a write as soon as it has committed,
   }
 }
 
+TEST_CASE("a backup that hears of a commit with new entries writes these first, and applies it later") {
+  auto subject = whole_group();
+  auto& backup = *subject.replicas.at("b");
+  const auto write_two = [&] {
+    REQUIRE(subject.ask("a", put("first", "v")) != nullptr);
+    REQUIRE(subject.ask("a", put("second", "v")) != nullptr);
+  };
+  SECTION("not later for a watcher, though the primary does not know of it") {
+    REQUIRE(subject.ask("a", put("first", "v")) != nullptr);
+    subject.feed("b", subscribe_event{1, table::paths, "", std::nullopt});
+    subject.slow = {"b"};
+    CHECK(subject.ask("a", put("second", "v")) == nullptr);
+  }
+  SECTION("when there is time") {
+    subject.feed("b", subscribe_event{1, table::flows, "", std::nullopt});
+    write_two();
+    REQUIRE(backup.has_put_off());
+    CHECK(backup.table().entry_count() == 0);
+    subject.feed("b", spare_time_event{});
+  }
+  SECTION("with the next tick") {
+    write_two();
+    subject.silent = {"a"};
+    subject.run(20ms);
+  }
+  CHECK_FALSE(backup.has_put_off());
+  CHECK(backup.table().entry_count() == 1);
+}
+
+TEST_CASE("a backup that has failed asks for no time") {
+  auto subject = whole_group();
+  for (const auto* key : {"first", "second"})
+    REQUIRE(subject.ask("a", put(key, "v")) != nullptr);
+  REQUIRE(subject.replicas.at("b")->has_put_off());
+  subject.feed("b", disk_failed_event{});
+  CHECK_FALSE(subject.replicas.at("b")->has_put_off());
+}
+
 TEST_CASE("a commit is a message of its own only for who watches the table") {
   auto subject = whole_group();
   int written = 0;

@@ -2,6 +2,7 @@
 
 #include "base/bytes.hpp"
 #include "base/log.hpp"
+#include "base/thread.hpp"
 #include "store/engine_rows.hpp"
 #include "store/rocksdb_engine_file.hpp"
 #include "store/rocksdb_engine_rows.hpp"
@@ -84,6 +85,7 @@ public:
   [[nodiscard]] const char* Name() const override { return "yielding_merges"; }
   std::unique_ptr<rocksdb::CompactionFilter>
   CreateCompactionFilter(const rocksdb::CompactionFilter::Context&) override {
+    give_way_on_waking(); // from each write to the disk; this is the thread of the merge
     return std::make_unique<keeps_all>();
   }
 

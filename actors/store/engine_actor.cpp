@@ -1,6 +1,7 @@
 #include "actors/store/engine_actor.hpp"
 
 #include "base/log.hpp"
+#include "base/thread.hpp"
 
 #include <caf/sec.hpp>
 
@@ -33,6 +34,11 @@ engine_actor::engine_actor(caf::actor_config& config, std::shared_ptr<store::eng
                                                                                                        backlog)} {}
 
 caf::behavior engine_actor::make_behavior() {
+  if (getf(is_detached_flag)) {
+    name_thread(name());
+    // It wakes 500 times a second (take_time). With the merges' threads: p99 of 64 clients 2.5 ms instead of 2.9.
+    give_way_on_waking();
+  }
   return {
       [this](messages::engine_apply& request) {
         auto shard = caf::actor_cast<caf::actor>(current_sender());

@@ -40,10 +40,18 @@ void group_gate::close_group(primaries had, std::int64_t notes) {
 bool group_gate::wait_for(std::chrono::microseconds patience) {
   std::unique_lock lock{mutex_};
   const auto is_over = [this] { return is_whole(); };
+  is_awaited_ = true;
   // The first entry wakes nobody: that would be one more change of threads for each group.
   for (int turn = 0; turn < 4 && waiting_ <= 0; ++turn)
     whole_.wait_for(lock, patience, is_over);
-  return waiting_ > 0 && whole_.wait_until(lock, first_heard_ + patience, is_over);
+  const bool has_all = waiting_ > 0 && whole_.wait_until(lock, first_heard_ + patience, is_over);
+  is_awaited_ = false;
+  return has_all;
+}
+
+bool group_gate::is_gathering() {
+  const std::scoped_lock lock{mutex_};
+  return is_awaited_ && waiting_ > 0 && !is_whole();
 }
 
 } // namespace glocal::actors

@@ -5,7 +5,7 @@
 // them, one after the other. A sync for the first alone keeps the others waiting, and costs as much as one for all.
 // It decides when the log syncs, never what is acknowledged.
 //
-// Threading: note() and bit_of() on any thread, the others on the log's.
+// Threading: note(), bit_of() and is_gathering() on any thread, the others on the log's.
 
 #include "base/interned.hpp"
 
@@ -34,6 +34,8 @@ public:
   /// long.
   /// @return whether it is whole.
   bool wait_for(std::chrono::microseconds patience);
+  /// Whether the log has some of a group, and waits for the rest.
+  [[nodiscard]] bool is_gathering();
 
 private:
   [[nodiscard]] bool is_whole() const noexcept { return ((recent_ | earlier_) & ~heard_) == 0; }
@@ -48,6 +50,7 @@ private:
   /// Of the last groups, and of those before them.
   primaries recent_ = 0, earlier_ = 0;
   unsigned groups_ = 0;
+  bool is_awaited_ = false;
 };
 
 } // namespace glocal::actors

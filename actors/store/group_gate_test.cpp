@@ -3,6 +3,7 @@
 #include <catch2/catch.hpp>
 
 #include <future>
+#include <thread>
 
 namespace glocal::actors {
 namespace {
@@ -41,6 +42,17 @@ TEST_CASE_METHOD(three_primaries,
     sync(a | b);
   gate.note(a | b);
   CHECK(gate.wait_for(0us));
+}
+
+TEST_CASE_METHOD(three_primaries, "the log gathers while it waits with a part of a group") {
+  gate.note(a);
+  CHECK_FALSE(gate.is_gathering()); // it is busy with the last one
+  auto log = std::async(std::launch::async, [this] { return gate.wait_for(1h); });
+  while (!gate.is_gathering())
+    std::this_thread::yield();
+  gate.note(b | c);
+  CHECK_FALSE(gate.is_gathering());
+  CHECK(log.get());
 }
 
 TEST_CASE_METHOD(three_primaries, "entries that came too late for a group count for the next") {

@@ -2,6 +2,7 @@
 
 #include "base/hash.hpp"
 #include "base/log.hpp"
+#include "base/thread.hpp"
 #include "store/replica_codec.hpp"
 #include "store/slot_recovery.hpp"
 
@@ -53,6 +54,8 @@ log_actor::log_actor(caf::actor_config& config, store_storage storage, std::shar
       backlog_{std::move(backlog)}, gate_{std::move(gate)} {}
 
 caf::behavior log_actor::make_behavior() {
+  if (getf(is_detached_flag))
+    name_thread(name());
   return {
       [this](const messages::load_slots& wanted) { return load(wanted.slots); },
       [this](const messages::log_append& request) { append(request); },

@@ -3,9 +3,11 @@
 #include "actors/store/frames.hpp"
 #include "actors/store/names.hpp"
 #include "base/log.hpp"
+#include "runtime/after_sockets.hpp"
 
 #include <algorithm>
 #include <chrono>
+#include <thread>
 #include <type_traits>
 #include <utility>
 
@@ -14,6 +16,8 @@ namespace glocal::actors {
 namespace messages = store_messages;
 
 namespace {
+
+using spare_time_atom = caf::atom_constant<caf::atom("spareTime")>;
 
 /// Messages between replicas are put together up to it; one that is larger goes alone, and still fits a frame.
 constexpr std::size_t replica_frame_bytes = std::size_t{640} << 10;
@@ -32,16 +36,6 @@ std::size_t size_of(const store::slot_write& write) {
 constexpr std::chrono::milliseconds greeting_pause{200}, forgotten_after{3000};
 /// What was sent on a connection that broke has been dealt with.
 constexpr std::chrono::milliseconds on_its_way{300};
-
-std::string_view role_name(store::replica_role role) {
-  switch (role) {
-  case store::replica_role::waiting: return "waiting";
-  case store::replica_role::follower: return "follower";
-  case store::replica_role::primary: return "primary";
-  case store::replica_role::failed: return "failed";
-  }
-  return "";
-}
 
 void append_record(messages::log_append& to, store::slot_id slot, std::uint64_t write, store::log_index last,
                    const store::log_payload& payload) {
@@ -105,6 +99,7 @@ caf::behavior shard_actor::make_behavior() {
         take_if_held(outcome.slot, store::register_set_event{std::move(outcome.what)});
       },
       [this](flush_atom) { end_turn(); },
+      [this](spare_time_atom) { use_spare_time(); },
   };
 }
 
@@ -198,6 +193,7 @@ bool shard_actor::is_over(held_slot& slot) const {
 void shard_actor::leave(store::slot_id id) {
   std::erase(applied_, slots_[id].get());
   std::erase(dirty_, slots_[id].get());
+  std::erase(put_off_, slots_[id].get());
   records().retire(slots_[id]->record->id);
   slots_[id].reset();
   output_.left.push_back(id);
@@ -299,6 +295,8 @@ void shard_actor::end_turn() {
       actions_.clear();
     }
     tell(*slot);
+    if (slot->replica.has_put_off() && !std::exchange(slot->awaits_time, true))
+      put_off_.push_back(slot);
     for (auto& action : actions_)
       carry_out(*slot, action);
     actions_.clear();
@@ -325,6 +323,20 @@ void shard_actor::end_turn() {
   }
   if (applied_bytes_ >= engine_bytes || engine_waits_ >= engine_ticks)
     send_to_engine();
+  // While the log waits for the rest of a group, that comes first.
+  if (!put_off_.empty() && !around_.gate->is_gathering() && !std::exchange(spare_time_comes_, true))
+    runtime::send_after_sockets(this, spare_time_atom::value);
+}
+
+void shard_actor::use_spare_time() {
+  spare_time_comes_ = false;
+  // The log's thread has just been woken, mostly for this processor: 2 to 6 % more writes of 64 clients.
+  std::this_thread::yield();
+  for (auto* slot : put_off_) {
+    slot->awaits_time = false;
+    take(*slot, store::spare_time_event{});
+  }
+  put_off_.clear();
 }
 
 void shard_actor::send_to_engine() {
@@ -511,70 +523,6 @@ void shard_actor::on_exit() {
     if (slot)
       records().retire(slot->record->id);
   around_ = {};
-}
-
-runtime::observatory& shard_actor::records() const {
-  return dynamic_cast<const runtime::system_config&>(home_system().config()).observatory();
-}
-
-std::shared_ptr<runtime::actor_cell> shard_actor::make_record(store::slot_id id) {
-  auto cell = std::make_shared<runtime::actor_cell>();
-  cell->id = system().next_actor_id();
-  cell->parent = this->id();
-  cell->kind = "store slot";
-  cell->name = "store/slot/" + std::to_string(id);
-  cell->started = std::chrono::steady_clock::now();
-  cell->ask = [](runtime::actor_order) {}; // the shard is asked, and answers for all of them
-  cell->set_state({{"slot", std::to_string(id)}});
-  records().enroll(cell);
-  return cell;
-}
-
-runtime::state_entries shard_actor::state_summary() const {
-  std::size_t held = 0, serving = 0;
-  for (const auto& slot : slots_)
-    if (slot) {
-      slot->record->set_state(summary_of(*slot));
-      ++held;
-      serving += slot->replica.serving();
-    }
-  return {{"slots", std::to_string(held)},
-          {"serving", std::to_string(serving)},
-          {"turns", std::to_string(turns_)},
-          {"events", std::to_string(events_)},
-          {"memory_bytes", std::to_string(memory_bytes_)},
-          {"failure", failure_}};
-}
-
-runtime::state_entries shard_actor::summary_of(const held_slot& slot) const {
-  const auto& replica = slot.replica;
-  const auto& view = replica.known_view();
-  const auto add = [](std::string& to, const std::string& word) { to += (to.empty() ? "" : " ") + word; };
-  std::string members, placed, missing;
-  if (view)
-    for (const auto& who : view->view.members)
-      add(members, who.node);
-  for (const auto& node : slot.desired)
-    add(placed, node);
-  for (const auto& each : replica.followers())
-    add(missing, each.who.node.text() + ':' + std::to_string(each.missing));
-  return {{"slot", std::to_string(slot.told.slot)},
-          {"role", std::string{role_name(replica.role())}},
-          {"epoch", std::to_string(replica.epoch())},
-          {"primary", view ? view->view.primary.node.text() : std::string{}},
-          {"serving", replica.serving() ? "true" : "false"},
-          {"members", members},
-          {"placed", placed},
-          {"missing", missing},
-          {"log_last", std::to_string(replica.log().last().index)},
-          {"committed", std::to_string(replica.commit_index())},
-          {"revision", std::to_string(replica.table().index())},
-          {"keys", std::to_string(replica.table().entry_count())},
-          {"cold", std::to_string(replica.table().cold_count())},
-          {"leases", std::to_string(replica.table().leases().size())},
-          {"lapsed", std::to_string(replica.table().lapsed_count())},
-          {"subscriptions", std::to_string(replica.subscription_count())},
-          {"failure", failure_}};
 }
 
 } // namespace glocal::actors

@@ -1,5 +1,7 @@
 #include "dataplane/dpdk/lcore_loop.hpp"
 
+#include "base/thread.hpp"
+
 #include <rte_lcore.h>
 #include <rte_pause.h>
 
@@ -8,7 +10,6 @@
 #include <utility>
 
 #include <fcntl.h>
-#include <pthread.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
@@ -41,7 +42,7 @@ lcore_loop::lcore_loop(const lcore_config& config, std::size_t here, lcore_chann
       wake_{eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)} {}
 
 void lcore_loop::run() noexcept {
-  pthread_setname_np(pthread_self(), config_.name.substr(0, 15).c_str());
+  name_thread(config_.name);
   // Registered threads have caches of the buffer pool; without a slot the pool is only slower.
   const bool is_registered = rte_thread_register() == 0;
   for (unsigned idle_rounds = 0; !stopping_.load(std::memory_order_acquire);) {
