@@ -1,5 +1,5 @@
 #pragma once
-// Processor time of a process, for what an operation costs whom.
+// Processor time of a process, for what an operation costs whom, and the time that the machine did not get.
 
 #include <cstdio>
 #include <fstream>
@@ -23,5 +23,33 @@ namespace glocal::bench {
     return 0;
   return static_cast<double>(user + system) / static_cast<double>(::sysconf(_SC_CLK_TCK));
 }
+
+/// Time in which a processor of a virtual machine had work and its host ran something else: "steal" of proc(5). With a
+/// hundredth of it the slowest hundredth of any operation is the host's.
+class stolen_time {
+public:
+  /// Of all processors' time since this was made; 0 on a machine that has its own.
+  [[nodiscard]] double share() const {
+    const auto now = read();
+    return now.all > begin_.all ? (now.stolen - begin_.stolen) / (now.all - begin_.all) : 0;
+  }
+
+private:
+  struct ticks {
+    double all = 0, stolen = 0;
+  };
+  static ticks read() {
+    constexpr int steal_column = 8;
+    std::ifstream stat{"/proc/stat"};
+    std::string name;
+    stat >> name;
+    ticks out;
+    for (int column = 1; column <= steal_column && stat >> out.stolen; ++column)
+      out.all += out.stolen;
+    return out;
+  }
+
+  ticks begin_ = read();
+};
 
 } // namespace glocal::bench

@@ -49,13 +49,15 @@ json to_json(const setup_result& of) {
           {"p99_us", of.flows.p99_us},
           {"p999_us", of.flows.p999_us},
           {"max_us", of.flows.max_us},
+          {"stolen_share", of.stolen_share},
           {"cpu_us_per_flow", cpu}};
 }
 
 void print(const char* what, const json& of) {
-  std::printf("  %-9s %9.0f flows/s   p50 %8.0f  p99 %8.0f  p99.9 %8.0f us   dropped %llu\n", what,
+  std::printf("  %-9s %9.0f flows/s   p50 %8.0f  p99 %8.0f  p99.9 %8.0f us   dropped %llu   stolen %.1f %%\n", what,
               of["flows_per_s"].get<double>(), of["p50_us"].get<double>(), of["p99_us"].get<double>(),
-              of["p999_us"].get<double>(), of["dropped_packets"].get<unsigned long long>());
+              of["p999_us"].get<double>(), of["dropped_packets"].get<unsigned long long>(),
+              100 * of["stolen_share"].get<double>());
 }
 
 /// As fast as answers come, and then evenly at half of that or at the rate that is wanted.

@@ -226,7 +226,8 @@ setup_result loaded_edge::run(const flow_load& load) {
     before.push_back({"store s" + std::to_string(i + 1), cpu_seconds(cluster_.at(i).pid())});
   const auto& installed = fast_path_.border().statistics().flows_installed;
   const auto installed_before = installed.value();
-  setup_result out{fast_path_.run(load), {}};
+  const stolen_time stolen;
+  setup_result out{fast_path_.run(load), {}, stolen.share()};
   out.flows.flows = std::min(out.flows.flows, installed.value() - installed_before);
   out.cpu.push_back({"switch", out.flows.switch_cpu_seconds});
   out.cpu.push_back({"edge actors", cpu_seconds(::getpid()) - before.front().seconds - out.flows.switch_cpu_seconds});

@@ -39,6 +39,8 @@ struct cpu_share {
 struct setup_result {
   flow_setups flows;
   std::vector<cpu_share> cpu;
+  /// stolen_time::share
+  double stolen_share = 0;
 };
 
 class loaded_edge {

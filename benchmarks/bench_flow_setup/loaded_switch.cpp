@@ -1,5 +1,6 @@
 #include "benchmarks/bench_flow_setup/loaded_switch.hpp"
 
+#include "base/thread.hpp"
 #include "dataplane/switch/edge_switch.hpp"
 #include "dataplane/wire/checksum.hpp"
 #include "dataplane/wire/testing/packet_builder.hpp"
@@ -114,6 +115,7 @@ public:
       : border_{border}, edge_{tables(flows), border, now_ns()}, first_packet_{shortest_frame()} {}
 
   void run() noexcept {
+    name_thread("switch");
     while (!stopping_.load(std::memory_order_acquire)) {
       const auto now = now_ns();
       bool is_idle = !edge_.execute_commands(now, sink_);

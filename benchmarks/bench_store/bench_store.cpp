@@ -56,6 +56,8 @@ json row_of(const load_result& result) {
               {"failures", result.failures}});
   for (const auto& [who, time] : result.cpu_us_per_op)
     row["cpu_us_per_op"][who] = time;
+  if (!result.cpu_us_per_op.empty())
+    row["stolen_share"] = result.stolen_share;
   return row;
 }
 
@@ -112,7 +114,7 @@ void print_table(const json& rows) {
       std::printf("CPU us per operation:");
       for (const auto& [who, time] : row["cpu_us_per_op"].items())
         std::printf("  %s %.2f", who.c_str(), time.get<double>());
-      std::printf("\n");
+      std::printf("\nstolen by the host: %.1f %% of the processors' time\n", 100 * row["stolen_share"].get<double>());
     }
   for (const auto& row : rows)
     if (row["row"] == "fail-over")

@@ -39,6 +39,8 @@ struct load_result {
   std::vector<std::pair<std::string, double>> cpu_us_per_op;
   /// Of glocal alone.
   std::vector<load_second> seconds;
+  /// stolen_time::share, where CPU time is known.
+  double stolen_share = 0;
   /// Why there is no result; empty where there is.
   std::string refused;
 };

@@ -299,11 +299,13 @@ load_result run_store(test::store_processes& cluster, const load_plan& plan) {
   cpu.reserve(processes.size());
   for (const auto& [name, pid] : processes)
     cpu.push_back(cpu_seconds(pid));
+  const stolen_time stolen;
   const auto shared = std::make_shared<loader::shared>();
   auto done = shared->done.get_future();
   cluster.system().spawn<loader>(cluster.client(), plan, shared, false);
   done.wait();
   auto out = result_of(*shared);
+  out.stolen_share = stolen.share();
   const auto operations = static_cast<double>(out.operations);
   for (std::size_t i = 0; i < processes.size(); ++i)
     out.cpu_us_per_op.emplace_back(processes[i].first, (cpu_seconds(processes[i].second) - cpu[i]) * 1e6 / operations);
