@@ -12,6 +12,15 @@ if(GLOCAL_CCACHE)
   add_compile_options(-fpch-preprocess)
 endif()
 
+# Most of a file's time goes into headers and the templates that its neighbours instantiate too, so a target's files are
+# compiled a dozen at a time. Names in their unnamed namespaces must therefore differ. The presets dev and tidy take each
+# file alone: an edit is built sooner, and a missing #include shows.
+option(GLOCAL_UNITY "Compile the files of a target together (a unity build)" ON)
+set(CMAKE_UNITY_BUILD ${GLOCAL_UNITY})
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 12)
+# CMake includes them by absolute paths, which in __FILE__ would keep another clone from the cache.
+add_compile_options(-fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
+
 # -g1 in release: line numbers for perf and backtraces at a third of -g's link time.
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1 -DNDEBUG")
 set(CMAKE_CXX_FLAGS_DEBUG "-O1 -g1 -fno-omit-frame-pointer")
@@ -42,6 +51,12 @@ function(glocal_library name)
   target_include_directories(${name} PUBLIC ${CMAKE_SOURCE_DIR})
 endfunction()
 
+# glocal_alone(a.cpp ...): files that are not compiled with others. GCC takes what is included for a header, where no class
+# may have a member of a type from an unnamed namespace (-Wsubobject-linkage).
+function(glocal_alone)
+  set_source_files_properties(${ARGN} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+endfunction()
+
 # glocal_test(NAME SOURCES a_test.cpp ... [LINKS lib ...] [LABEL unit|netns]): one Catch2 program, one ctest entry.
 # Unit programs are what the sanitizer builds run: target glocal_unit_tests builds them all.
 add_custom_target(glocal_unit_tests)
@@ -52,6 +67,7 @@ function(glocal_test name)
   endif()
   add_executable(${name} ${arg_SOURCES})
   target_link_libraries(${name} PRIVATE ${arg_LINKS} glocal_test_main glocal_flags)
+  set_target_properties(${name} PROPERTIES UNITY_BUILD ${GLOCAL_UNITY})
   add_test(NAME ${name} COMMAND ${name})
   set_tests_properties(${name} PROPERTIES LABELS ${arg_LABEL} TIMEOUT 300)
   if(arg_LABEL STREQUAL unit)

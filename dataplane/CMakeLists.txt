@@ -3,6 +3,8 @@
 if(NOT GLOCAL_SANITIZE)
   add_compile_options(-mtune=skylake)
 endif()
+# What is inlined on a packet's way must not depend on which files happen to be compiled together.
+set(CMAKE_UNITY_BUILD OFF)
 
 add_subdirectory(wire)
 add_subdirectory(classify)

@@ -10,8 +10,6 @@
 namespace glocal::node {
 namespace {
 
-/// Connections an instance carries well: more than fits the memory of any.
-constexpr std::uint32_t greatest_capacity = 1'000'000'000;
 constexpr std::uint32_t greatest_tenant = 0xffffff;
 /// Of one class; a digest deals more than this into hands.
 constexpr std::uint32_t greatest_scale = 10'000;

@@ -9,6 +9,9 @@
 
 namespace glocal::node {
 
+/// Connections an instance carries well: more than fits the memory of any.
+inline constexpr std::uint32_t greatest_capacity = 1'000'000'000;
+
 /// First pass, over the map `root` that has the two lists: each value by itself, into `out.vnf_classes`, `out.services`
 /// and `out.match_lines`. @return the services that say their affinity themselves.
 std::set<std::string> read_catalogue(const yaml_tree& tree, config_report& report, const yaml_value& root,

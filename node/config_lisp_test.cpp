@@ -19,7 +19,7 @@ nodes:
 )" + more;
 }
 
-std::string errors_of(const std::string& text) {
+std::string lisp_errors_of(const std::string& text) {
   const auto loaded = load_cluster(text, "lab.yaml");
   std::string out;
   if (!loaded)
@@ -99,7 +99,7 @@ TEST_CASE("what is wrong with LISP sites is reported where it is") {
   };
   for (const auto& row : rows) {
     INFO(row.what);
-    const auto errors = errors_of(row.text);
+    const auto errors = lisp_errors_of(row.text);
     CHECK_THAT(errors, Catch::Contains("lab.yaml:" + std::string{row.where} + ": error: "));
     CHECK_THAT(errors, Catch::Contains(row.message));
     CHECK(std::count(errors.begin(), errors.end(), '\n') <= 2);

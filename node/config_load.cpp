@@ -20,8 +20,6 @@ using namespace std::chrono_literals;
 
 // The greatest is what a packet buffer holds: dataplane::max_port_mtu.
 constexpr std::uint16_t least_mtu = 576, greatest_mtu = 1900;
-/// Connections an instance carries well: more than fits the memory of any.
-constexpr std::uint32_t greatest_capacity = 1'000'000'000;
 constexpr std::uint32_t greatest_flow_rate = 100'000'000;
 /// dataplane::max_lcores.
 constexpr std::uint32_t greatest_lcores = 16;

@@ -35,7 +35,7 @@ cluster_config load(const std::string& text) {
   return *loaded;
 }
 
-std::string errors_of(const std::string& text) {
+std::string store_errors_of(const std::string& text) {
   const auto loaded = load_cluster(text, "lab.yaml");
   std::string out;
   if (!loaded)
@@ -171,7 +171,7 @@ TEST_CASE("what is wrong with the store is reported where it is, with what to do
   };
   for (const auto& row : rows) {
     INFO(row.what);
-    const auto errors = errors_of(row.text);
+    const auto errors = store_errors_of(row.text);
     CHECK_THAT(errors, Catch::Contains("lab.yaml:" + std::string{row.where} + ": error: "));
     CHECK_THAT(errors, Catch::Contains(row.message));
     CHECK_THAT(errors, Catch::Contains(row.help));
@@ -179,15 +179,15 @@ TEST_CASE("what is wrong with the store is reported where it is, with what to do
   }
   const auto named = [](const std::string& node) {
     auto text = with_store("{}");
-    return errors_of(text.replace(text.find("name: " + node), 0, "failure_domain: rack-1\n    "));
+    return store_errors_of(text.replace(text.find("name: " + node), 0, "failure_domain: rack-1\n    "));
   };
   CHECK_THAT(named("west"), Catch::Contains("'west' holds none") && Catch::Contains("add the role 'store'"));
   auto partly = with_store("{}", 2);
   partly.replace(partly.find("name: s1"), 0, "failure_domain: rack-1, ");
-  CHECK_THAT(errors_of(partly), Catch::Contains("lab.yaml:12:") &&
-                                    Catch::Contains("store node 's2' has no failure domain, and 's1' has") &&
-                                    Catch::Contains("'failure_domain: s2' when nothing does"));
-  const auto clash = errors_of(with_store("{register: {etcd: local}}", 1, "2380"));
+  CHECK_THAT(store_errors_of(partly), Catch::Contains("lab.yaml:12:") &&
+                                          Catch::Contains("store node 's2' has no failure domain, and 's1' has") &&
+                                          Catch::Contains("'failure_domain: s2' when nothing does"));
+  const auto clash = store_errors_of(with_store("{register: {etcd: local}}", 1, "2380"));
   CHECK_THAT(clash,
              Catch::Contains("lab.yaml:11:") && Catch::Contains("an etcd listen at ports 2379 and 2380 of 's1'"));
 }

@@ -1,6 +1,5 @@
 # One precompiled <caf/all.hpp> for all libraries above: `target_precompile_headers(X REUSE_FROM glocal_caf_pch)` in a
-# target that links glocal_runtime. It saves 3 s a file. Tests have a precompiled Catch2 of their own and add
-# `target_precompile_headers(X PRIVATE <caf/all.hpp>)` to it when they have three files or more.
+# target that links glocal_runtime. It saves 3 s a file.
 glocal_library(glocal_caf_pch
   SOURCES caf_pch.cpp
   LINKS glocal_base glocal_schema CAF::core)
@@ -10,6 +9,7 @@ target_precompile_headers(glocal_caf_pch PRIVATE <caf/all.hpp>)
 glocal_library(glocal_tls
   SOURCES tls_authority.cpp tls_context.cpp tls_session.cpp
   LINKS glocal_base OpenSSL::SSL OpenSSL::Crypto)
+glocal_alone(tls_session.cpp)
 glocal_test(tls_test SOURCES tls_context_test.cpp tls_session_test.cpp LINKS glocal_tls)
 glocal_fuzzer(tls_session_fuzz SOURCES tls_session_fuzz.cpp LINKS glocal_tls)
 
@@ -25,13 +25,14 @@ glocal_library(glocal_runtime
           supervisor.cpp switchboard.cpp system.cpp tcp_connection.cpp tcp_network.cpp tcp_transport.cpp tls_filter.cpp
           tracer.cpp
   LINKS glocal_frames glocal_base glocal_schema glocal_tls CAF::core)
+glocal_alone(in_memory_network.cpp)
 target_precompile_headers(glocal_runtime REUSE_FROM glocal_caf_pch)
 
 glocal_test(runtime_test
   SOURCES frame_test.cpp observed_test.cpp scheduler_test.cpp supervisor_test.cpp tcp_transport_test.cpp tls_transport_test.cpp
           tracer_test.cpp transport_faults_test.cpp transport_test.cpp
   LINKS glocal_runtime)
-target_precompile_headers(runtime_test PRIVATE <caf/all.hpp>)
+target_precompile_headers(runtime_test REUSE_FROM glocal_caf_pch)
 
 glocal_fuzzer(frame_fuzz SOURCES frame_fuzz.cpp LINKS glocal_runtime)
 glocal_fuzzer(peer_link_fuzz SOURCES peer_link_fuzz.cpp LINKS glocal_runtime)

@@ -19,7 +19,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr auto patience = 20s;
+constexpr auto workers_patience = 20s;
 
 struct process {
   explicit process(std::string name, std::vector<tcp_peer> peers = {})
@@ -30,7 +30,7 @@ struct process {
     REQUIRE(made);
     node = *made;
   }
-  ~process() { CHECK(stop_and_wait(system, node.transport.router, patience)); }
+  ~process() { CHECK(stop_and_wait(system, node.transport.router, workers_patience)); }
 
   system_options options;
   system_config config;
@@ -51,13 +51,14 @@ TEST_CASE("a node whose workers are all busy with something long still answers i
         begun.set_value();
       ended.wait();
     });
-  REQUIRE(begun.get_future().wait_for(patience) == std::future_status::ready);
+  REQUIRE(begun.get_future().wait_for(workers_patience) == std::future_status::ready);
 
   process other{"other", {{"busy", "127.0.0.1", busy.node.port}}};
   std::string answer = "none";
   {
     caf::scoped_actor self{other.system};
-    runtime::request(self.operator->(), other.node.transport, {"busy", "nobody"}, say(kinds::echo, "hello"), patience)
+    runtime::request(self.operator->(), other.node.transport, {"busy", "nobody"}, say(kinds::echo, "hello"),
+                     workers_patience)
         .receive([&](const wire_message&) { answer = "a reply"; },
                  [&](const caf::error& error) {
                    answer =
@@ -81,5 +82,5 @@ TEST_CASE("what an actor has put off until after the sockets comes, though nothi
       self->quit();
     }};
   });
-  CHECK(done.get_future().wait_for(patience) == std::future_status::ready);
+  CHECK(done.get_future().wait_for(workers_patience) == std::future_status::ready);
 }

@@ -32,7 +32,7 @@ using glocal::runtime::testing::test_authority;
 
 namespace {
 
-constexpr auto patience = 20s;
+constexpr auto tls_patience = 20s;
 
 /// What is logged meanwhile, instead of being printed.
 class captured_log {
@@ -54,7 +54,7 @@ public:
                            [&](const auto& part) { return line.find(part) != std::string::npos; });
       });
     };
-    const bool said = sink_->more.wait_for(lock, patience, found);
+    const bool said = sink_->more.wait_for(lock, tls_patience, found);
     if (!said)
       for (const auto& line : sink_->lines)
         UNSCOPED_INFO(line);
@@ -78,7 +78,7 @@ private:
   const std::shared_ptr<spdlog::logger> before_;
 };
 
-transport_limits quick() {
+transport_limits quick_tls() {
   transport_limits limits;
   limits.heartbeat_interval = 50ms;
   limits.silence_limit = 5000ms;
@@ -87,17 +87,17 @@ transport_limits quick() {
   return limits;
 }
 
-struct world {
-  world() : config{system_options{.node = "test"}}, system{config} {}
-  ~world() {
+struct tls_world {
+  tls_world() : config{system_options{.node = "test"}}, system{config} {}
+  ~tls_world() {
     for (const auto& actor : owned)
-      CHECK(stop_and_wait(system, actor, patience));
+      CHECK(stop_and_wait(system, actor, tls_patience));
   }
 
   /// A node of cluster `lab` with a parrot. @param certificate null: without TLS.
   tcp_transport node(const std::string& name, std::shared_ptr<const tls_context> certificate,
                      std::uint16_t peer_port = 0, const std::string& peer = "b", std::uint16_t port = 0,
-                     std::uint64_t incarnation = 1, transport_limits limits = quick()) {
+                     std::uint64_t incarnation = 1, transport_limits limits = quick_tls()) {
     tcp_transport_options options{.self = {name, "lab", incarnation},
                                   .listen_port = port,
                                   .limits = limits,
@@ -116,13 +116,13 @@ struct world {
   }
 
   void end(const tcp_transport& node) {
-    REQUIRE(stop_and_wait(system, node.transport.router, patience));
+    REQUIRE(stop_and_wait(system, node.transport.router, tls_patience));
     std::erase(owned, node.transport.router);
   }
 
   /// The reply's text, or the error's.
   std::string echo(const tcp_transport& from, const std::string& to, const std::string& text = "hello",
-                   std::chrono::milliseconds timeout = patience) {
+                   std::chrono::milliseconds timeout = tls_patience) {
     caf::scoped_actor self{system};
     std::string out;
     runtime::request(self.operator->(), from.transport, {to, "parrot"}, say(kinds::echo, text), timeout)
@@ -140,7 +140,7 @@ struct world {
     caf::scoped_actor self{system};
     bool same = false;
     runtime::request(self.operator->(), from.transport, {to, "parrot"}, make_message(kinds::echo, byte_view{body}),
-                     patience)
+                     tls_patience)
         .receive([&](const wire_message& reply) { same = std::ranges::equal(reply.view(), body); },
                  [](const caf::error&) {});
     return same;
@@ -188,7 +188,7 @@ private:
 } // namespace
 
 TEST_CASE("nodes of one authority talk both ways over one encrypted connection") {
-  world w;
+  tls_world w;
   const test_authority authority;
   const auto b = w.node("b", authority.context("b"));
   const auto a = w.node("a", authority.context("a"), b.port);
@@ -200,7 +200,7 @@ TEST_CASE("nodes of one authority talk both ways over one encrypted connection")
 }
 
 TEST_CASE("bodies of any size cross TLS, many at once from several threads") {
-  world w;
+  tls_world w;
   const test_authority authority;
   const auto b = w.node("b", authority.context("b"));
   const auto a = w.node("a", authority.context("a"), b.port);
@@ -222,7 +222,7 @@ TEST_CASE("bodies of any size cross TLS, many at once from several threads") {
 
 TEST_CASE("nodes of two authorities refuse each other, and both say why") {
   const captured_log log;
-  world w;
+  tls_world w;
   const test_authority ours, theirs;
   const auto b = w.node("b", ours.context("b"));
   const auto a = w.node("a", theirs.context("a"), b.port);
@@ -235,7 +235,7 @@ TEST_CASE("nodes of two authorities refuse each other, and both say why") {
 
 TEST_CASE("a certified node can't speak in another's name, and both say why") {
   const captured_log log;
-  world w;
+  tls_world w;
   const test_authority authority;
   const auto b = w.node("b", authority.context("b"));
   SECTION("who dials") {
@@ -257,7 +257,7 @@ TEST_CASE("a certified node can't speak in another's name, and both say why") {
 
 TEST_CASE("a node with TLS and one without refuse each other, and both say what to do") {
   const captured_log log;
-  world w;
+  tls_world w;
   const test_authority authority;
   SECTION("the one without dials") {
     const auto b = w.node("b", authority.context("b"));
@@ -276,7 +276,7 @@ TEST_CASE("a node with TLS and one without refuse each other, and both say what 
 }
 
 TEST_CASE("a node that comes back is talked to again, over a new handshake") {
-  world w;
+  tls_world w;
   const test_authority authority;
   auto b = w.node("b", authority.context("b"));
   const auto port = b.port;
@@ -286,7 +286,7 @@ TEST_CASE("a node that comes back is talked to again, over a new handshake") {
     w.end(b);
     b = w.node("b", authority.context("b"), 0, "", port, incarnation);
     // What is asked before the loss is noticed fails at once; soon it does not.
-    const auto deadline = std::chrono::steady_clock::now() + patience;
+    const auto deadline = std::chrono::steady_clock::now() + tls_patience;
     while (w.echo(a, "b") != "hello")
       REQUIRE(std::chrono::steady_clock::now() < deadline);
   }
@@ -296,9 +296,9 @@ TEST_CASE("a node that comes back is talked to again, over a new handshake") {
 
 TEST_CASE("strangers are sent away and the others notice nothing") {
   const captured_log log;
-  world w;
+  tls_world w;
   const test_authority authority;
-  auto limits = quick();
+  auto limits = quick_tls();
   limits.connect_timeout = 200ms;
   const auto b = w.node("b", authority.context("b"), 0, "", 0, 1, limits);
   const auto a = w.node("a", authority.context("a"), b.port);

@@ -26,8 +26,8 @@ struct verdicts {
   [[nodiscard]] int all() const noexcept { return replies + errors; }
 };
 
-struct two_nodes {
-  explicit two_nodes(std::optional<std::uint64_t> seed = std::nullopt, const transport_limits& limits = {})
+struct faulty_pair {
+  explicit faulty_pair(std::optional<std::uint64_t> seed = std::nullopt, const transport_limits& limits = {})
       : sim{seed}, a{sim.node("a", limits)}, b{sim.node("b", limits)} {
     a.directory->add("parrot", sim.own(sim.system().spawn<parrot>("a/parrot", heard_a)));
     b.directory->add("parrot", sim.own(sim.system().spawn<parrot>("b/parrot", heard_b)));
@@ -62,7 +62,7 @@ TEST_CASE("a request ends exactly once, at whichever of its steps the connection
     for (int position = 0; !went_through; ++position) {
       INFO("the connection breaks after step " << position << (connected_before ? ", connected before" : ""));
       REQUIRE(position < 100);
-      two_nodes t;
+      faulty_pair t;
       if (connected_before) {
         const auto before = t.ask();
         t.sim.run();
@@ -104,7 +104,7 @@ TEST_CASE("a request ends exactly once, whichever of its messages is lost, late 
   for (const auto& row : rows)
     for (const int hit : {0, 1}) {
       INFO((hit == 0 ? "request " : "reply ") << row.what);
-      two_nodes t;
+      faulty_pair t;
       const auto before = t.ask();
       t.sim.run();
       REQUIRE(before->replies == 1);
@@ -122,7 +122,7 @@ TEST_CASE("a request ends exactly once, whichever of its messages is lost, late 
 TEST_CASE("whatever order connections are served in, each keeps its own and every request ends once") {
   for (std::uint64_t seed = 0; seed < 100; ++seed) {
     INFO("seed " << seed);
-    two_nodes t{seed};
+    faulty_pair t{seed};
     std::mt19937_64 random{seed};
     t.sim.network().set_faults([&](const frame_event&) {
       return frame_verdict{.drop = random() % 20 == 0,
@@ -155,7 +155,7 @@ TEST_CASE("whatever order connections are served in, each keeps its own and ever
 }
 
 TEST_CASE("more names than a connection has slots are all reached") {
-  two_nodes t;
+  faulty_pair t;
   constexpr int names = max_names + 100;
   for (int i = 0; i < names; ++i)
     t.b.directory->add("bird" + std::to_string(i), t.b.directory->find("parrot"));
@@ -174,7 +174,7 @@ TEST_CASE("more names than a connection has slots are all reached") {
 TEST_CASE("credit comes back as messages are handled, so that a window is no end") {
   transport_limits limits;
   limits.window_bytes = 4096;
-  two_nodes t{std::nullopt, limits};
+  faulty_pair t{std::nullopt, limits};
   int refused = 0;
   t.sim.own(t.sim.system().spawn([&](caf::event_based_actor* self) -> caf::behavior {
     const auto left = std::make_shared<int>(200);
@@ -199,7 +199,7 @@ TEST_CASE("credit comes back as messages are handled, so that a window is no end
 TEST_CASE("who waits for room is told when the connection ends instead") {
   transport_limits limits;
   limits.window_bytes = 1000;
-  two_nodes t{std::nullopt, limits};
+  faulty_pair t{std::nullopt, limits};
   t.sim.network().set_faults([](const frame_event&) { return frame_verdict{.delay = 60s}; });
   bool told = false;
   t.sim.own(t.sim.system().spawn([&](caf::event_based_actor* self) -> caf::behavior {
@@ -231,7 +231,7 @@ TEST_CASE("an actor that takes batches gets casts as they came, and the same num
     }
     parrot::log heard_of;
   };
-  two_nodes t;
+  faulty_pair t;
   const auto log = std::make_shared<std::vector<std::string>>();
   t.b.directory->add("collector", t.sim.own(t.sim.system().spawn<collector>(log)));
   t.sim.system().spawn([&](caf::event_based_actor* self) {

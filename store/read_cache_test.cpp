@@ -21,7 +21,7 @@ constexpr auto of = table::paths;
 entry row(const std::string& key, revision version, std::string value = "v", lease_id lease = 0) {
   return {of, key, std::move(value), version, lease};
 }
-watch_event put(entry what) {
+watch_event put_event(entry what) {
   const auto at = what.version;
   return {event_kind::put, std::move(what), 0, at};
 }
@@ -29,10 +29,10 @@ watch_event erased(const std::string& key, revision at) {
   return {event_kind::erase, {of, key, {}, at, 0}, 0, at};
 }
 
-struct fixture {
+struct cache_fixture {
   read_cache cache;
 
-  explicit fixture(const cache_options& options = {4, 1 << 20}) : cache{options} {
+  explicit cache_fixture(const cache_options& options = {4, 1 << 20}) : cache{options} {
     cache.follow(of, {.what = event_kind::live});
   }
   void read(const entry& found) {
@@ -48,13 +48,13 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_METHOD(fixture, "what was read is found, and follows the watch") {
+TEST_CASE_METHOD(cache_fixture, "what was read is found, and follows the watch") {
   CHECK(version("a") == 0);
   read(row("a", 5));
   CHECK(version("a") == 5);
-  cache.follow(of, put(row("a", 7, "w")));
+  cache.follow(of, put_event(row("a", 7, "w")));
   CHECK(cache.find(of, "a")->value == "w");
-  cache.follow(of, put(row("a", 6))); // told again
+  cache.follow(of, put_event(row("a", 6))); // told again
   CHECK(version("a") == 7);
   cache.follow(of, erased("a", 7)); // of what was there before it
   CHECK(version("a") == 7);
@@ -66,15 +66,15 @@ TEST_CASE_METHOD(fixture, "what was read is found, and follows the watch") {
   CHECK(cache.count(of).misses == 2);
 }
 
-TEST_CASE_METHOD(fixture, "what a watch tells and nobody read takes no room") {
-  cache.follow(of, put(row("a", 5)));
+TEST_CASE_METHOD(cache_fixture, "what a watch tells and nobody read takes no room") {
+  cache.follow(of, put_event(row("a", 5)));
   CHECK(cache.size() == 0);
 }
 
-TEST_CASE_METHOD(fixture, "a read that its key's change overtakes fills nothing") {
+TEST_CASE_METHOD(cache_fixture, "a read that its key's change overtakes fills nothing") {
   const op_result old{op_code::ok, row("a", 5)};
   const auto by_put = cache.begin_read(of, "a");
-  cache.follow(of, put(row("a", 6)));
+  cache.follow(of, put_event(row("a", 6)));
   cache.end_read(by_put, &old);
   CHECK(version("a") == 0);
   const auto by_erase = cache.begin_read(of, "a");
@@ -83,17 +83,17 @@ TEST_CASE_METHOD(fixture, "a read that its key's change overtakes fills nothing"
   CHECK(version("a") == 0);
 }
 
-TEST_CASE_METHOD(fixture, "a suspect table gives nothing; a stream that goes on makes it right again") {
+TEST_CASE_METHOD(cache_fixture, "a suspect table gives nothing; a stream that goes on makes it right again") {
   read(row("a", 5));
   cache.follow(of, {.what = event_kind::suspect});
   CHECK(version("a") == 0);
   CHECK(cache.count(of).suspect == 1);
-  cache.follow(of, put(row("a", 6)));
+  cache.follow(of, put_event(row("a", 6)));
   cache.follow(of, {.what = event_kind::live});
   CHECK(version("a") == 6);
 }
 
-TEST_CASE_METHOD(fixture, "a table that missed changes begins anew, and other tables do not") {
+TEST_CASE_METHOD(cache_fixture, "a table that missed changes begins anew, and other tables do not") {
   read(row("a", 5));
   cache.follow(table::instances, {.what = event_kind::live});
   const auto id = cache.begin_read(table::instances, "i");
@@ -105,21 +105,21 @@ TEST_CASE_METHOD(fixture, "a table that missed changes begins anew, and other ta
   CHECK(cache.find(table::instances, "i") != nullptr);
 }
 
-TEST_CASE_METHOD(fixture, "a writer reads what it wrote, whatever the watch has still to tell") {
+TEST_CASE_METHOD(cache_fixture, "a writer reads what it wrote, whatever the watch has still to tell") {
   read(row("a", 5));
   const put_op write{of, "a", "w"};
   cache.begin_write(write);
   CHECK(version("a") == 0); // a read now is to come behind the write
   const op_result done{op_code::ok, row("a", 7, "w")};
   cache.end_write(write, &done);
-  cache.follow(of, put(row("a", 6)));
+  cache.follow(of, put_event(row("a", 6)));
   CHECK(cache.find(of, "a")->value == "w");
 
   const erase_op removal{of, "a", {}};
   cache.begin_write(removal);
   const op_result gone{};
   cache.end_write(removal, &gone);
-  cache.follow(of, put(row("a", 7, "w")));
+  cache.follow(of, put_event(row("a", 7, "w")));
   CHECK(version("a") == 0);
 
   // Whether it happened is not known: nor is what the key has.
@@ -129,18 +129,18 @@ TEST_CASE_METHOD(fixture, "a writer reads what it wrote, whatever the watch has 
   CHECK(version("a") == 0);
 }
 
-TEST_CASE_METHOD(fixture, "a lease that is revoked takes its entries along") {
+TEST_CASE_METHOD(cache_fixture, "a lease that is revoked takes its entries along") {
   read(row("a", 5, "v", 42));
   const auto id = cache.begin_read(of, "b");
   cache.forget_all();
-  cache.follow(of, put(row("a", 6, "v", 42)));
+  cache.follow(of, put_event(row("a", 6, "v", 42)));
   CHECK(version("a") == 0);
   const op_result old{op_code::ok, row("b", 4, "v", 42)};
   cache.end_read(id, &old);
   CHECK(version("b") == 0);
 }
 
-TEST_CASE_METHOD(fixture, "the least recently used goes first, by number and by bytes") {
+TEST_CASE_METHOD(cache_fixture, "the least recently used goes first, by number and by bytes") {
   for (const char* key : {"a", "b", "c", "d"})
     read(row(key, 1));
   CHECK(version("a") == 1);
@@ -151,12 +151,12 @@ TEST_CASE_METHOD(fixture, "the least recently used goes first, by number and by 
   CHECK(version("a") == 1);
 
   const auto one = read_cache::cost(row("a", 1, std::string(1000, 'v')));
-  fixture narrow{cache_options{100, 2 * one}};
+  cache_fixture narrow{cache_options{100, 2 * one}};
   for (const char* key : {"a", "b", "c"})
     narrow.read(row(key, 1, std::string(1000, 'v')));
   CHECK(narrow.cache.size() == 2);
   CHECK(narrow.version("a") == 0);
-  narrow.cache.follow(of, put(row("c", 2, std::string(1001, 'v')))); // what is there grows
+  narrow.cache.follow(of, put_event(row("c", 2, std::string(1001, 'v')))); // what is there grows
   CHECK(narrow.cache.size() == 1);
   narrow.read(row("d", 1, std::string(3000, 'v'))); // larger than all
   CHECK(narrow.cache.bytes() <= 2 * one);
@@ -226,7 +226,7 @@ private:
     if (lease) {
       truth_[key] = row(key, now_, "value " + std::to_string(now_), *lease);
       written_[now_] = truth_[key];
-      history_.push_back(put(truth_[key]));
+      history_.push_back(put_event(truth_[key]));
     } else {
       truth_.erase(key);
       history_.push_back(erased(key, now_));
@@ -283,7 +283,7 @@ private:
   void take_snapshot() {
     snapshot_due_ = false;
     for (const auto& [key, there] : truth_)
-      repair_.push_back(put(there));
+      repair_.push_back(put_event(there));
     for (const auto& key : known_)
       if (!truth_.contains(key))
         repair_.push_back(erased(key, now_));

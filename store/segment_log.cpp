@@ -15,7 +15,7 @@ namespace {
 // Record:  u64 checksum, u32 payload bytes, u32 where its group begins, u64 last index, u16 slot, u16 0, u32 its own
 //          offset; payload. The checksum is of all that follows it, seeded with the segment's sequence: what an earlier
 //          use of the file left is no record.
-constexpr std::uint32_t format_version = 2;
+constexpr std::uint32_t segment_format = 2;
 constexpr char magic[] = {'g', 'l', 'o', 'c', 'a', 'l', 'o', 'g'};
 constexpr std::size_t header_bytes = 64, record_header_bytes = 32, alignment = 8;
 constexpr std::string_view suffix = ".log", spare_prefix = "spare-";
@@ -144,13 +144,13 @@ expected<void, log_failure> segment_log::recover(const std::function<void(log_re
       return unexpected{log_failure{"log segment " + logs[i] +
                                     ": its header is damaged; the disk lost what it had confirmed: wipe this node's "
                                     "directory, and it gets its slots from the others"}};
-    if (head->format < format_version)
+    if (head->format < segment_format)
       return unexpected{log_failure{"log segment " + logs[i] + ": has format " + std::to_string(head->format) +
                                     ", of an older glocald; back the store up with that one, and restore it here into "
                                     "an empty directory"}};
-    if (head->format > format_version)
+    if (head->format > segment_format)
       return unexpected{log_failure{"log segment " + logs[i] + ": format " + std::to_string(head->format) +
-                                    " is newer than this program's " + std::to_string(format_version) +
+                                    " is newer than this program's " + std::to_string(segment_format) +
                                     "; start the newer glocald"}};
     if (head->identity != identity_)
       return unexpected{log_failure{"log segment " + logs[i] +
@@ -250,7 +250,7 @@ expected<void, log_failure> segment_log::roll() {
       return fail(made.error());
   }
   // The name it is known by comes last: a segment with that name has a whole header.
-  const auto head = encode(header{format_version, static_cast<std::uint32_t>(previous_end), sequence, identity_});
+  const auto head = encode(header{segment_format, static_cast<std::uint32_t>(previous_end), sequence, identity_});
   if (auto written = disk_->write(name, 0, head); !written)
     return fail(written.error());
   if (auto synced = disk_->sync(name); !synced)

@@ -33,8 +33,8 @@ std::vector<Action> only(const std::vector<slot_action>& actions) {
   return out;
 }
 
-std::vector<slot_action> put(slot_state& state, std::string key, std::string value, request_id request = 1,
-                             table in = table::paths) {
+std::vector<slot_action> put_into(slot_state& state, std::string key, std::string value, request_id request = 1,
+                                  table in = table::paths) {
   return state.step(batch_event{request, {put_op{in, std::move(key), std::move(value)}}});
 }
 
@@ -50,7 +50,7 @@ std::vector<watch_record> records(const std::vector<slot_action>& actions) {
 TEST_CASE("a write is answered and published when it is durable, not before") {
   auto state = empty_slot();
   (void)state.step(subscribe_event{9, table::paths, ""});
-  const auto written = put(state, "k", "v");
+  const auto written = put_into(state, "k", "v");
   REQUIRE(only<persist_action>(written).size() == 1);
   CHECK(only<persist_action>(written)[0].sync);
   CHECK(only<reply_action>(written).empty());
@@ -65,7 +65,7 @@ TEST_CASE("a write is answered and published when it is durable, not before") {
 
 TEST_CASE("a read or a scan of what is not durable yet waits for it") {
   auto state = empty_slot();
-  put(state, "k", "v");
+  put_into(state, "k", "v");
   CHECK(only<reply_action>(state.step(batch_event{2, {get_op{table::paths, "k"}}})).empty());
   CHECK(only<scan_reply_action>(state.step(scan_event{3, table::paths, "", ""})).empty());
   const auto durable = state.step(durable_event{1});
@@ -77,8 +77,8 @@ TEST_CASE("a read or a scan of what is not durable yet waits for it") {
 TEST_CASE("volatile tables wait for no disk, also while others do") {
   auto state = empty_slot();
   (void)state.step(subscribe_event{9, table::status, ""});
-  put(state, "k", "v");
-  const auto written = put(state, "i", "load", 2, table::status);
+  put_into(state, "k", "v");
+  const auto written = put_into(state, "i", "load", 2, table::status);
   REQUIRE(only<persist_action>(written).size() == 1);
   CHECK_FALSE(only<persist_action>(written)[0].sync);
   CHECK(only<reply_action>(written).size() == 1);
@@ -92,7 +92,7 @@ TEST_CASE("a change reaches those whose prefix it has, and nobody else") {
     (void)state.step(subscribe_event{id, table::paths, prefixes[id - 1]});
   (void)state.step(subscribe_event{100, table::flows, "a"});
   const auto told = [&](const std::string& key) {
-    const auto written = put(state, key, "v" + std::to_string(state.index()));
+    const auto written = put_into(state, key, "v" + std::to_string(state.index()));
     const auto all = only<publish_action>(state.step(durable_event{state.index()}));
     return all.empty() ? std::vector<subscription_id>{} : all.front().subscriptions;
   };
@@ -108,9 +108,9 @@ TEST_CASE("a change reaches those whose prefix it has, and nobody else") {
 
 TEST_CASE("answers leave in the order of their writes") {
   auto state = empty_slot();
-  put(state, "a", "1", 1);
-  put(state, "b", "1", 2);
-  put(state, "c", "1", 3);
+  put_into(state, "a", "1", 1);
+  put_into(state, "b", "1", 2);
+  put_into(state, "c", "1", 3);
   const auto first = only<reply_action>(state.step(durable_event{2}));
   REQUIRE(first.size() == 2);
   CHECK(first[0].request == 1);
@@ -120,11 +120,11 @@ TEST_CASE("answers leave in the order of their writes") {
 
 TEST_CASE("a snapshot and what follows it are ordered and leave no gap, also with writes under way") {
   auto state = empty_slot();
-  put(state, "a", "1");
+  put_into(state, "a", "1");
   (void)state.step(durable_event{1});
-  put(state, "b", "1"); // not durable yet: part of the snapshot, which therefore waits
+  put_into(state, "b", "1"); // not durable yet: part of the snapshot, which therefore waits
   CHECK(records(state.step(subscribe_event{9, table::paths, ""})).empty());
-  put(state, "c", "1");
+  put_into(state, "c", "1");
   const auto seen = records(state.step(durable_event{3}));
   REQUIRE(seen.size() == 4);
   CHECK(seen[0].what == kind::snapshot_entry);
@@ -137,9 +137,9 @@ TEST_CASE("a snapshot and what follows it are ordered and leave no gap, also wit
 
 TEST_CASE("a watch resumes from its revision with exactly what it missed") {
   auto state = empty_slot();
-  put(state, "a", "1");
-  put(state, "b", "2");
-  put(state, "x", "other table", 1, table::instances);
+  put_into(state, "a", "1");
+  put_into(state, "b", "2");
+  put_into(state, "x", "other table", 1, table::instances);
   (void)state.step(batch_event{1, {erase_op{table::paths, "a", {}}}});
   (void)state.step(durable_event{4});
   const auto seen = records(state.step(subscribe_event{9, table::paths, "", 1}));
@@ -153,7 +153,7 @@ TEST_CASE("a watch resumes from its revision with exactly what it missed") {
 TEST_CASE("a watch from before the history is told so and given a snapshot") {
   auto state = empty_slot({.history_changes = 4, .history_bytes = 1 << 20});
   for (int i = 0; i < 10; ++i)
-    put(state, "k" + std::to_string(i), "v");
+    put_into(state, "k" + std::to_string(i), "v");
   (void)state.step(durable_event{10});
   CHECK(records(state.step(subscribe_event{1, table::paths, "", 6})).front().what == kind::put);
   const auto compacted = records(state.step(subscribe_event{2, table::paths, "", 5}));
@@ -168,7 +168,7 @@ TEST_CASE("a watch from before the history is told so and given a snapshot") {
 TEST_CASE("the history is bounded by bytes too") {
   auto state = empty_slot({.history_changes = 1000, .history_bytes = 4096});
   for (int i = 0; i < 10; ++i)
-    put(state, "k", std::string(1000, static_cast<char>('a' + i)));
+    put_into(state, "k", std::string(1000, static_cast<char>('a' + i)));
   (void)state.step(durable_event{10});
   CHECK(records(state.step(subscribe_event{1, table::paths, "", 9})).back().what == kind::resumed);
   CHECK(records(state.step(subscribe_event{2, table::paths, "", 2})).front().what == kind::compacted);
@@ -176,11 +176,11 @@ TEST_CASE("the history is bounded by bytes too") {
 
 TEST_CASE("a restarted slot resumes watches that saw everything and refuses history it no longer has") {
   auto before = empty_slot();
-  put(before, "a", "1");
+  put_into(before, "a", "1");
   slot_state after{slot, {}, {1, {entry{table::paths, "a", "1", 1, 0}}, {}}, start};
   CHECK(records(after.step(subscribe_event{1, table::paths, "", 1})).front().what == kind::resumed);
   CHECK(records(after.step(subscribe_event{2, table::paths, "", 0})).front().what == kind::compacted);
-  CHECK(only<persist_action>(put(after, "b", "1"))[0].write.index == 2);
+  CHECK(only<persist_action>(put_into(after, "b", "1"))[0].write.index == 2);
 }
 
 TEST_CASE("a lease is persisted with its first entry and forgotten with its last") {
@@ -213,18 +213,18 @@ TEST_CASE("a lease ends at its time, is moved by renewals and never ends early a
 
 TEST_CASE("after a failed write everything pending and everything later is refused") {
   auto state = empty_slot();
-  put(state, "a", "1", 1);
+  put_into(state, "a", "1", 1);
   (void)state.step(scan_event{2, table::paths, "", ""});
   const auto failed = state.step(disk_failed_event{});
   REQUIRE(only<refuse_action>(failed).size() == 2);
-  CHECK(only<refuse_action>(put(state, "b", "1", 3)).size() == 1);
+  CHECK(only<refuse_action>(put_into(state, "b", "1", 3)).size() == 1);
   CHECK(state.step(durable_event{1}).empty());
 }
 
 TEST_CASE("a scan page ends at its size limit but always moves on") {
   auto state = empty_slot();
   for (int i = 0; i < 5; ++i)
-    put(state, "k" + std::to_string(i), std::string(1000, 'v'));
+    put_into(state, "k" + std::to_string(i), std::string(1000, 'v'));
   (void)state.step(durable_event{5});
   scan_event scan{1, table::paths, "", ""};
   scan.max_bytes = 2500;

@@ -10,7 +10,7 @@ namespace {
 using record_kind = watch_record::kind;
 using event_kind = enum watch_event::kind;
 
-struct fixture {
+struct merge_fixture {
   watch_merge merge{table::paths, {{0, 2}, {1}}};
   const std::vector<slot_id> first{0, 2};
   std::vector<watch_event> seen;
@@ -40,7 +40,7 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_METHOD(fixture, "a watch is live when the last slot's snapshot has ended") {
+TEST_CASE_METHOD(merge_fixture, "a watch is live when the last slot's snapshot has ended") {
   deliver(0, {row(record_kind::snapshot_entry, 0, 5, "a"), end(0, 10), end(2, 20)});
   CHECK(kinds() == std::vector{event_kind::put});
   deliver(1, {end(1, 30)});
@@ -48,7 +48,7 @@ TEST_CASE_METHOD(fixture, "a watch is live when the last slot's snapshot has end
   CHECK(merge.resume_points(first) == std::vector<slot_revision>{{0, 10}, {2, 20}});
 }
 
-TEST_CASE_METHOD(fixture, "a lost stream makes the copy suspect once, until it is current again") {
+TEST_CASE_METHOD(merge_fixture, "a lost stream makes the copy suspect once, until it is current again") {
   all_live();
   lost(0);
   lost(1);
@@ -59,20 +59,20 @@ TEST_CASE_METHOD(fixture, "a lost stream makes the copy suspect once, until it i
   CHECK(kinds() == std::vector{event_kind::put, event_kind::live});
 }
 
-TEST_CASE_METHOD(fixture, "a watch that can't be opened is suspect from the start") {
+TEST_CASE_METHOD(merge_fixture, "a watch that can't be opened is suspect from the start") {
   lost(1);
   lost(1);
   CHECK(kinds() == std::vector{event_kind::suspect});
 }
 
-TEST_CASE_METHOD(fixture, "a change delivered twice is seen once") {
+TEST_CASE_METHOD(merge_fixture, "a change delivered twice is seen once") {
   all_live();
   deliver(0, {row(record_kind::put, 0, 11, "a")});
   deliver(0, {row(record_kind::put, 0, 11, "a"), row(record_kind::erase, 0, 9, "a")});
   CHECK(kinds() == std::vector{event_kind::put});
 }
 
-TEST_CASE_METHOD(fixture, "after compaction, keys that the new snapshot does not name are erased") {
+TEST_CASE_METHOD(merge_fixture, "after compaction, keys that the new snapshot does not name are erased") {
   all_live();
   deliver(0, {row(record_kind::put, 0, 11, "b")});
   lost(0);
@@ -92,7 +92,7 @@ TEST_CASE_METHOD(fixture, "after compaction, keys that the new snapshot does not
   CHECK(merge.key_count() == 2);
 }
 
-TEST_CASE_METHOD(fixture, "a snapshot that broke off names nothing") {
+TEST_CASE_METHOD(merge_fixture, "a snapshot that broke off names nothing") {
   all_live();
   lost(0);
   deliver(0, {{record_kind::compacted, 0, 40, {}}, row(record_kind::snapshot_entry, 0, 41, "a")});
@@ -103,13 +103,13 @@ TEST_CASE_METHOD(fixture, "a snapshot that broke off names nothing") {
   CHECK(std::count(got.begin(), got.end(), event_kind::erase) == 1);
 }
 
-TEST_CASE_METHOD(fixture, "records of slots a node does not own are ignored") {
+TEST_CASE_METHOD(merge_fixture, "records of slots a node does not own are ignored") {
   all_live();
   deliver(1, {row(record_kind::put, 0, 99, "forged"), row(record_kind::put, 77, 99, "forged")});
   CHECK(kinds().empty());
 }
 
-TEST_CASE_METHOD(fixture, "a slot that goes over to another stream goes on there, and its watch stays live") {
+TEST_CASE_METHOD(merge_fixture, "a slot that goes over to another stream goes on there, and its watch stays live") {
   all_live();
   const std::vector<slot_id> moved{2};
   merge.connected(7, moved);
@@ -120,7 +120,8 @@ TEST_CASE_METHOD(fixture, "a slot that goes over to another stream goes on there
   CHECK(merge.live());
 }
 
-TEST_CASE_METHOD(fixture, "a live watch says how far each slot was delivered, and each change where it happened") {
+TEST_CASE_METHOD(merge_fixture,
+                 "a live watch says how far each slot was delivered, and each change where it happened") {
   deliver(0, {row(record_kind::snapshot_entry, 0, 5, "a"), end(0, 10), end(2, 20)});
   REQUIRE(seen.size() == 1);
   CHECK(seen[0].slot == 0);
@@ -129,7 +130,7 @@ TEST_CASE_METHOD(fixture, "a live watch says how far each slot was delivered, an
   CHECK(seen.back().positions == std::vector<slot_revision>{{0, 10}, {1, 31}, {2, 20}});
 }
 
-TEST_CASE_METHOD(fixture, "a watch that begins where another one ended gets what followed") {
+TEST_CASE_METHOD(merge_fixture, "a watch that begins where another one ended gets what followed") {
   merge = watch_merge{table::paths, {{0, 2}, {1}}, {{0, 10}, {1, 30}, {2, 20}}};
   CHECK(merge.resume_points(first) == std::vector<slot_revision>{{0, 10}, {2, 20}});
   deliver(0, {row(record_kind::put, 0, 9, "old"),
@@ -143,7 +144,7 @@ TEST_CASE_METHOD(fixture, "a watch that begins where another one ended gets what
   CHECK(seen[1].positions == std::vector<slot_revision>{{0, 11}, {1, 30}, {2, 20}});
 }
 
-TEST_CASE_METHOD(fixture,
+TEST_CASE_METHOD(merge_fixture,
                  "a watch that begins too long ago is told so, once a slot, and nothing that could deceive it") {
   merge = watch_merge{table::paths, {{0, 2}, {1}}, {{0, 10}, {1, 30}, {2, 20}}};
   deliver(0, {{record_kind::compacted, 0, 12, {}},
@@ -156,7 +157,7 @@ TEST_CASE_METHOD(fixture,
   CHECK_FALSE(merge.live());
 }
 
-TEST_CASE_METHOD(fixture, "a running stream that is given a snapshot is not live until it has ended") {
+TEST_CASE_METHOD(merge_fixture, "a running stream that is given a snapshot is not live until it has ended") {
   all_live();
   deliver(0, {{record_kind::compacted, 0, 12, {}}, row(record_kind::snapshot_entry, 0, 15, "b")});
   CHECK(kinds() == std::vector{event_kind::resync, event_kind::put});

@@ -15,7 +15,7 @@ using nlohmann::json;
 namespace {
 
 /// node and id: what tells an actor from its successor after a restart.
-using identity = std::pair<std::string_view, std::uint64_t>;
+using identity_view = std::pair<std::string_view, std::uint64_t>;
 
 template <class Member>
 struct named {
@@ -157,9 +157,9 @@ void sort_actors(actor_rows& rows) {
 }
 
 void take_rates(const actor_rows& former, actor_rows& now) {
-  std::map<identity, const actor_row*> before;
+  std::map<identity_view, const actor_row*> before;
   for (const auto& actor : former)
-    before.emplace(identity{actor.node, actor.id}, &actor);
+    before.emplace(identity_view{actor.node, actor.id}, &actor);
   for (auto& actor : now) {
     const auto found = before.find({actor.node, actor.id});
     const auto* then = found == before.end() ? nullptr : found->second;

@@ -20,7 +20,7 @@ using nlohmann::json;
 
 /// A node keeps a few thousand messages for its reader.
 constexpr auto read_interval = 100ms;
-constexpr auto path = "/api/v1/actors/trace";
+constexpr auto actor_trace_path = "/api/v1/actors/trace";
 
 /// One trace on each of some nodes.
 class cluster_trace {
@@ -31,7 +31,7 @@ public:
   /// Nothing when at least one node traces; else the exit code, with the reason printed.
   std::optional<int> start(const std::vector<std::string>& nodes) {
     const auto answers =
-        ask_nodes(state_, nodes, path,
+        ask_nodes(state_, nodes, actor_trace_path,
                   json{{"match", options_.match}, {"count", options_.count}, {"seconds", options_.seconds}}.dump());
     const auto reached = code_of(answers);
     bool complained = reached != done;
@@ -118,7 +118,7 @@ private:
     // Each node has an id of its own, so each is asked by itself; a read takes a millisecond.
     std::map<std::string, answer> out;
     for (const auto& [node, id] : running_)
-      out[node] = ask_nodes(state_, {node}, path + what, json{{"id", id}}.dump())[0];
+      out[node] = ask_nodes(state_, {node}, actor_trace_path + what, json{{"id", id}}.dump())[0];
     return out;
   }
 

@@ -26,7 +26,7 @@ namespace {
 /// A slot that has no primary for so long ends the command: a take-over takes about a second.
 constexpr auto slot_patience = 15s;
 constexpr auto slot_timeout = 30s;
-constexpr auto retry_pause = 200ms;
+constexpr auto page_retry_pause = 200ms;
 constexpr auto progress_period = 1s;
 /// A batch of the API: well below what it takes.
 constexpr std::size_t batch_rows = 500, batch_bytes = std::size_t{256} << 10;
@@ -88,7 +88,7 @@ public:
         complain("slot " + std::to_string(slot) + " can't be read: " + why);
         return unexpected{int{unreachable}};
       }
-      std::this_thread::sleep_for(retry_pause);
+      std::this_thread::sleep_for(page_retry_pause);
       look();
     }
     return unexpected{int{interrupted}};

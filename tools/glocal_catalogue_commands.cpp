@@ -8,25 +8,17 @@
 namespace glocal::cli {
 namespace {
 
-struct parsed_options {
+struct catalogue_arguments {
   catalogue_options catalogue;
   instance_options instance;
   top_options top;
   std::uint32_t version = 0;
   bool without_waiting = false;
 };
-using parsed = std::shared_ptr<parsed_options>;
-
-const auto times = std::map<std::string, double>{{"ms", 1e-3}, {"s", 1}, {"min", 60}, {"h", 3600}};
+using parsed = std::shared_ptr<catalogue_arguments>;
 
 void add_common(CLI::App* to, store_options& how, const char* usual_time) {
-  add_cluster(to, how.cluster);
-  to->add_option("--node", how.node, "ask this node; default: any that answers")->option_text("NAME");
-  to->add_option("--timeout", how.timeout_s, "how long to try: 500ms, 5s; a plain number is seconds")
-      ->transform(CLI::AsNumberWithUnit(times))
-      ->check(CLI::Range(0.05, 3600.0))
-      ->default_str(usual_time)
-      ->option_text("TIME");
+  add_whom_to_ask(to, how, usual_time);
   add_format(to, how.format);
 }
 
@@ -123,7 +115,7 @@ void add_instance_commands(CLI::App& vnf, const parsed& all, int& result) {
 } // namespace
 
 void add_catalogue_commands(CLI::App& app, int& result) {
-  const auto all = std::make_shared<parsed_options>();
+  const auto all = std::make_shared<catalogue_arguments>();
   auto* service = command(app, "service", "Change and show the services of a running cluster",
                           "  glocal service ls\n  glocal service diff web.yaml\n  glocal service apply web.yaml\n"
                           "  glocal service rollback web\n  glocal service top");

@@ -11,7 +11,7 @@ namespace glocal::cli {
 namespace {
 
 namespace fs = std::filesystem;
-using json = nlohmann::ordered_json;
+using nlohmann::ordered_json;
 
 /// Digits in pairs; blanks, colons and a leading 0x are free, as other tools print them.
 std::optional<bytes> parse_hex(std::string_view text) {
@@ -39,7 +39,7 @@ public:
     if (format_ == output::json)
       std::cout << "{\"packets\": [";
   }
-  void print(const json& packet) {
+  void print(const ordered_json& packet) {
     if (format_ == output::json)
       std::cout << (first_ ? "\n" : ",\n") << packet.dump();
     else

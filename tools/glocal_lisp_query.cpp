@@ -25,7 +25,7 @@ using clock = std::chrono::steady_clock;
 constexpr auto resend_interval = 1s;
 /// What has no answer in these is not asked again sooner than a signal is seen.
 constexpr auto longest_wait = 100ms;
-constexpr int most_at_once = 64;
+constexpr int most_queries_at_once = 64;
 constexpr std::size_t max_datagram_bytes = 65536;
 
 struct socket_address {
@@ -155,7 +155,7 @@ private:
   /// @return whether the answer was among what is there.
   bool receive() {
     // A flood must not keep the loop from its clock.
-    for (int left = most_at_once; left > 0; --left) {
+    for (int left = most_queries_at_once; left > 0; --left) {
       socket_address from;
       const auto size = ::recvfrom(over_.descriptor(), datagram_.data(), datagram_.size(), 0, from.at(), &from.size);
       if (size < 0) {

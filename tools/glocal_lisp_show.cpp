@@ -14,17 +14,18 @@ namespace {
 
 using nlohmann::json;
 
-constexpr auto path = "/api/v1/lisp/";
+constexpr auto lisp_path = "/api/v1/lisp/";
 
 /// The first node's answer that has one: registrations and subscribers are the same at all of them.
 struct found_answer {
   json body;
   int code = unreachable;
 };
-found_answer ask_any(const node::cluster_state& state, const std::string& target, const std::string& post = {}) {
+found_answer ask_any_map_server(const node::cluster_state& state, const std::string& target,
+                                const std::string& post = {}) {
   std::string why = "no node answers";
   for (const auto& node : state.nodes) {
-    const auto answers = ask_nodes(state, {node}, path + target, post);
+    const auto answers = ask_nodes(state, {node}, lisp_path + target, post);
     if (answers.front().reachable && answers.front().status == 0)
       return {answers.front().body, done};
     if (answers.front().reachable) {
@@ -55,7 +56,7 @@ std::string locators_text(const json& row) {
 int shown(const view_options& options, const std::string& target, const char* member,
           const std::vector<std::string>& header, const std::function<std::vector<std::string>(const json&)>& row) {
   return repeated(options, [&](const node::cluster_state& state) {
-    auto answer = ask_any(state, target);
+    auto answer = ask_any_map_server(state, target);
     if (answer.code != done)
       return answer.code;
     clear_screen(options);
@@ -105,7 +106,7 @@ int lisp_cache(const view_options& options, const std::string& node) {
     const auto meant = nodes_meant(state, node);
     if (!meant)
       return usage;
-    const auto answers = ask_nodes(state, *meant, path + std::string{"requesters"});
+    const auto answers = ask_nodes(state, *meant, lisp_path + std::string{"requesters"});
     clear_screen(options);
     json all = json::array();
     table out{{"NODE", "ASKED FOR", "ITR-RLOC", "ITS OWN EID", "FOR"}};
@@ -134,7 +135,7 @@ int lisp_map(const lisp_map_options& options) {
   if (!options.map_resolver.empty())
     body["map_resolver"] = options.map_resolver;
   const bool ends = options.rlocs.empty() && options.map_resolver.empty();
-  return ask_any(*found.state, ends ? "unmap" : "map", body.dump()).code;
+  return ask_any_map_server(*found.state, ends ? "unmap" : "map", body.dump()).code;
 }
 
 } // namespace glocal::cli

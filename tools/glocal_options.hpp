@@ -2,6 +2,7 @@
 // Options that many commands have.
 
 #include "tools/glocal_commands.hpp"
+#include "tools/glocal_store.hpp"
 
 #include <CLI/CLI.hpp>
 
@@ -27,6 +28,20 @@ inline void add_format(CLI::App* to, output& format) {
 
 inline void add_cluster(CLI::App* to, std::string& cluster) {
   to->add_option("--cluster", cluster, "which cluster, when several run")->option_text("NAME");
+}
+
+/// In seconds.
+inline const std::map<std::string, double> time_units{{"ms", 1e-3}, {"s", 1}, {"min", 60}, {"h", 3600}};
+
+/// --cluster, --node and --timeout.
+inline void add_whom_to_ask(CLI::App* to, store_options& how, const char* usual_time) {
+  add_cluster(to, how.cluster);
+  to->add_option("--node", how.node, "ask this node; default: any that answers")->option_text("NAME");
+  to->add_option("--timeout", how.timeout_s, "how long to try: 500ms, 5s; a plain number is seconds")
+      ->transform(CLI::AsNumberWithUnit(time_units))
+      ->check(CLI::Range(0.05, 3600.0))
+      ->default_str(usual_time)
+      ->option_text("TIME");
 }
 
 /// get, put, erase, scan, watch, store. @param result set by the command that is run.

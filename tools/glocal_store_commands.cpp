@@ -24,16 +24,8 @@ struct parsed_options {
   bool raw = false;
 };
 
-const auto times = std::map<std::string, double>{{"ms", 1e-3}, {"s", 1}, {"min", 60}, {"h", 3600}};
-
 void add_common(CLI::App* to, store_options& how) {
-  add_cluster(to, how.cluster);
-  to->add_option("--node", how.node, "ask this node; default: any that answers")->option_text("NAME");
-  to->add_option("--timeout", how.timeout_s, "how long to try: 500ms, 5s; a plain number is seconds")
-      ->transform(CLI::AsNumberWithUnit(times))
-      ->check(CLI::Range(0.05, 3600.0))
-      ->default_str("5s")
-      ->option_text("TIME");
+  add_whom_to_ask(to, how, "5s");
   to->add_flag("--base64", how.base64, "keys and values are base64, as arguments and as they are shown");
   add_format(to, how.format);
   to->add_option("TABLE", how.table,
@@ -122,7 +114,7 @@ void add_watch(CLI::App& app, const std::shared_ptr<parsed_options>& all, int& r
   sub->add_option("--from", all->watch.from, "go on behind this id of an earlier watch")->option_text("ID");
   sub->add_option("--count", all->watch.count, "end after so many rows and changes")->option_text("N");
   sub->add_option("--for", all->watch.seconds, "end after so long: 10s, 2min; a plain number is seconds")
-      ->transform(CLI::AsNumberWithUnit(times))
+      ->transform(CLI::AsNumberWithUnit(time_units))
       ->option_text("TIME");
   sub->callback([all, &result] { result = store_watch(all->how, all->watch); });
 }
@@ -134,7 +126,7 @@ void add_steering(CLI::App& store, const std::shared_ptr<parsed_options>& all, i
     to.how.timeout_s = 10;
     sub->add_flag("--wait", to.wait, "return when every slot is where it should be; says how far it is");
     sub->add_option("--timeout", to.how.timeout_s, "how long to try, and to wait: 30s, 10min")
-        ->transform(CLI::AsNumberWithUnit(times))
+        ->transform(CLI::AsNumberWithUnit(time_units))
         ->check(CLI::Range(0.05, 86400.0))
         ->default_str("10s, with --wait 1h")
         ->option_text("TIME");

@@ -19,7 +19,7 @@ using clock = std::chrono::steady_clock;
 
 namespace {
 
-constexpr auto look_again = 500ms;
+constexpr auto look_at_slots_again = 500ms;
 /// Nodes hear of a decision within a moment of each other; what they say before that is of the one before.
 constexpr int quiet_looks = 3;
 
@@ -75,7 +75,7 @@ int wait_for_moves(const node::cluster_state& state, double timeout_s) {
       std::cerr << "glocal: " << health.to_move << (health.to_move == 1 ? " slot has" : " slots have")
                 << " to move yet\n";
     said = health.to_move;
-    std::this_thread::sleep_for(look_again);
+    std::this_thread::sleep_for(look_at_slots_again);
   }
   return done;
 }

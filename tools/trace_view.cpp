@@ -14,7 +14,7 @@ using nlohmann::json;
 
 namespace {
 
-std::string text(const json& step, const char* field) {
+std::string field_text(const json& step, const char* field) {
   const auto& value = at(step, {"fields", field});
   return value.is_null() ? std::string{} : cell(value);
 }
@@ -73,61 +73,63 @@ private:
 };
 
 std::string rule_words(const json& step) {
-  const auto service = text(step, "service");
+  const auto service = field_text(step, "service");
   const auto line = at(step, {"config"}).is_string() ? cell(at(step, {"config"})) : std::string{};
   words out;
-  out.add(service.empty() ? "of a service that is gone (cookie " + text(step, "cookie") + ")"
-                          : service + (text(step, "rule").empty() ? "" : " #" + text(step, "rule")));
-  out.add(line).add(text(step, "match")).add("priority ", text(step, "priority"));
-  const auto action = text(step, "action");
+  out.add(service.empty() ? "of a service that is gone (cookie " + field_text(step, "cookie") + ")"
+                          : service + (field_text(step, "rule").empty() ? "" : " #" + field_text(step, "rule")));
+  out.add(line).add(field_text(step, "match")).add("priority ", field_text(step, "priority"));
+  const auto action = field_text(step, "action");
   return out.done() + ": " + (action == "reply" ? "reply, to be looked up" : action);
 }
 
 std::string put_words(const json& step) {
-  const auto result = text(step, "result");
+  const auto result = field_text(step, "result");
   words out;
   if (result == "won")
-    out.add("won").add("path ", text(step, "path"));
+    out.add("won").add("path ", field_text(step, "path"));
   else if (result == "lost")
-    out.add("lost to " + text(step, "decided_by") + ", whose path is adopted: " + text(step, "path"));
+    out.add("lost to " + field_text(step, "decided_by") + ", whose path is adopted: " + field_text(step, "path"));
   else
     out.add("failed: " + result);
-  return out.add("version ", text(step, "version")).add("round trip ", microseconds_of(step, "round_trip_us")).done();
+  return out.add("version ", field_text(step, "version"))
+      .add("round trip ", microseconds_of(step, "round_trip_us"))
+      .done();
 }
 
 std::string store_words(const json& step) {
-  if (!text(step, "error").empty())
-    return "the store does not answer: " + text(step, "error");
+  if (!field_text(step, "error").empty())
+    return "the store does not answer: " + field_text(step, "error");
   if (!is_true(step, "in_store"))
     return step.contains("what") && what_of(step) == "store" ? "the flow is not in the store: put-if-absent would win"
                                                              : "the flow is not in the store";
   return words{}
       .add("the flow is in the store")
-      .add("path ", text(step, "path"))
-      .add("decided by ", text(step, "decided_by"))
-      .add("version ", text(step, "version"))
+      .add("path ", field_text(step, "path"))
+      .add("decided by ", field_text(step, "decided_by"))
+      .add("version ", field_text(step, "version"))
       .done();
 }
 
 std::string target(const json& step) {
-  if (const auto port = text(step, "to_port"); !port.empty())
+  if (const auto port = field_text(step, "to_port"); !port.empty())
     return "to port " + port;
-  if (const auto rloc = text(step, "to_rloc"); !rloc.empty())
+  if (const auto rloc = field_text(step, "to_rloc"); !rloc.empty())
     return "to RLOC " + rloc;
   return {};
 }
 
 std::string packet_words(const json& step) {
   return words{}
-      .add("ttl ", text(step, "ttl"))
-      .add("vlan ", text(step, "vlan"))
-      .add("dscp ", text(step, "dscp"))
+      .add("ttl ", field_text(step, "ttl"))
+      .add("vlan ", field_text(step, "vlan"))
+      .add("dscp ", field_text(step, "dscp"))
       .done();
 }
 
 const json* first_with_packet(const json& steps) {
   for (const auto& step : list(steps))
-    if (!text(step, "packet").empty())
+    if (!field_text(step, "packet").empty())
       return &step;
   return nullptr;
 }
@@ -138,10 +140,10 @@ std::string headline(const json& steps) {
   if (step == nullptr)
     return "a packet that could not be read";
   return words{}
-      .add(text(*step, "packet"))
-      .add(text(*step, "tcp_flags"))
-      .add(text(*step, "ip_bytes") + " B")
-      .add("tenant ", text(*step, "tenant") == "0" ? "" : text(*step, "tenant"))
+      .add(field_text(*step, "packet"))
+      .add(field_text(*step, "tcp_flags"))
+      .add(field_text(*step, "ip_bytes") + " B")
+      .add("tenant ", field_text(*step, "tenant") == "0" ? "" : field_text(*step, "tenant"))
       .done();
 }
 
@@ -152,7 +154,9 @@ json outcome_of(const std::vector<json>& steps) {
   for (const auto& step : steps) {
     const auto what = what_of(step);
     if (what == "verdict")
-      return {{"result", text(step, "result")}, {"node", cell(at(step, {"node"}))}, {"reason", text(step, "reason")}};
+      return {{"result", field_text(step, "result")},
+              {"node", cell(at(step, {"node"}))},
+              {"reason", field_text(step, "reason")}};
     if (at(step, {"who"}) != "lcore")
       continue;
     if (what == "path_step" || what == "eid_route" || what == "encapsulated")
@@ -166,24 +170,25 @@ json outcome_of(const std::vector<json>& steps) {
     return json{{"result", result}, {"node", cell(at(*last, {"node"}))}, {"reason", reason}};
   };
   if (what == "dropped")
-    return made("dropped", text(*last, "reason"));
+    return made("dropped", field_text(*last, "reason"));
   if (what == "answered")
     return made("answered", "by the edge itself");
   if (what == "held" || what == "packet_in")
-    return made("held", text(*last, "disputed_with").empty() ? "not answered yet" : "two edges disagree on its path");
+    return made("held",
+                field_text(*last, "disputed_with").empty() ? "not answered yet" : "two edges disagree on its path");
   if (what == "waiting")
-    return made("waiting", "for the MAC address of " + text(*last, "neighbour"));
+    return made("waiting", "for the MAC address of " + field_text(*last, "neighbour"));
   if (what != "sent" || before == nullptr)
     return made("unknown", "last seen: " + what);
   const auto led = what_of(*before);
   if (led == "encapsulated")
-    return made("left",
-                "for RLOC " + text(*before, "to_rloc") +
-                    (text(*before, "trace_id") == "carried" ? ", and was not seen there"
-                                                            : ", without its id: " + text(*before, "trace_id")));
+    return made("left", "for RLOC " + field_text(*before, "to_rloc") +
+                            (field_text(*before, "trace_id") == "carried"
+                                 ? ", and was not seen there"
+                                 : ", without its id: " + field_text(*before, "trace_id")));
   if (led == "path_step")
-    return made("in function", "by " + text(*last, "port") + ", and was not seen since");
-  return made("delivered", "by " + text(*last, "port"));
+    return made("in function", "by " + field_text(*last, "port") + ", and was not seen since");
+  return made("delivered", "by " + field_text(*last, "port"));
 }
 
 std::string outcome_words(const json& outcome) {
@@ -261,26 +266,26 @@ std::string tree(const std::vector<json>& steps, std::size_t stamp_width, const 
 std::string step_words(const json& step) {
   const auto what = what_of(step);
   if (what == "received")
-    return words{}.add("by ", text(step, "port")).add(packet_words(step)).done();
+    return words{}.add("by ", field_text(step, "port")).add(packet_words(step)).done();
   if (what == "decapsulated")
     return words{}
-        .add("from RLOC ", text(step, "from_rloc"))
-        .add("path ", text(step, "path"))
-        .add("SPI/SI ", text(step, "spi").empty() ? "" : text(step, "spi") + "/" + text(step, "si"))
+        .add("from RLOC ", field_text(step, "from_rloc"))
+        .add("path ", field_text(step, "path"))
+        .add("SPI/SI ", field_text(step, "spi").empty() ? "" : field_text(step, "spi") + "/" + field_text(step, "si"))
         .add(packet_words(step))
         .done();
   if (what == "returned")
     return words{}
-        .add("out of a function by ", text(step, "port"))
+        .add("out of a function by ", field_text(step, "port"))
         .add(packet_words(step))
         .add(is_true(step, "guessed") ? "taken for the packet of this flow that went in first" : "")
         .done();
   if (what == "hit")
     return words{}
-        .add(text(step, "entry"))
-        .add("path ", text(step, "path"))
-        .add("step ", text(step, "position"))
-        .add(text(step, "direction"))
+        .add(field_text(step, "entry"))
+        .add("path ", field_text(step, "path"))
+        .add("step ", field_text(step, "position"))
+        .add(field_text(step, "direction"))
         .done();
   if (what == "miss")
     return "no exact-match entry";
@@ -289,86 +294,91 @@ std::string step_words(const json& step) {
   if (what == "no_rule")
     return "no service's rule matches";
   if (what == "installed")
-    return "exact-match entries, " + text(step, "entry");
+    return "exact-match entries, " + field_text(step, "entry");
   if (what == "packet_in")
-    return "held, the agent is asked: " + text(step, "reason");
-  if (what == "held" && !text(step, "disputed_with").empty())
-    return "its path has changed: this edge and the one at " + text(step, "disputed_with") +
+    return "held, the agent is asked: " + field_text(step, "reason");
+  if (what == "held" && !field_text(step, "disputed_with").empty())
+    return "its path has changed: this edge and the one at " + field_text(step, "disputed_with") +
            " send it to each other until both know";
   if (what == "held")
     return "behind the first packet of its flow or path";
   if (what == "released" || what == "passed")
     return (what == "passed" ? "to go by its destination, after " : "after ") + microseconds_of(step, "held_us");
   if (what == "path_step") {
-    const auto position = text(step, "position"), hops = text(step, "hops");
+    const auto position = field_text(step, "position"), hops = field_text(step, "hops");
     return words{}
-        .add("path ", text(step, "path"))
+        .add("path ", field_text(step, "path"))
         .add(position == hops ? "behind its last hop" : "hop " + position + " of " + hops)
-        .add(text(step, "direction"))
+        .add(field_text(step, "direction"))
         .add(target(step))
         .done();
   }
   if (what == "hop")
     return words{}
-        .add("hop ", text(step, "position"))
-        .add(text(step, "instance") + " (" + text(step, "class") + ")")
-        .add("path ", text(step, "path"))
-        .add("RLOC ", text(step, "rloc"))
+        .add("hop ", field_text(step, "position"))
+        .add(field_text(step, "instance") + " (" + field_text(step, "class") + ")")
+        .add("path ", field_text(step, "path"))
+        .add("RLOC ", field_text(step, "rloc"))
         .done();
   if (what == "eid_route") {
-    const auto to = target(step), node = text(step, "to_node");
+    const auto to = target(step), node = field_text(step, "to_node");
     return words{}
-        .add("EID ", text(step, "eid"))
+        .add("EID ", field_text(step, "eid"))
         .add("at ", node)
         .add(to.empty() && node.empty() ? "no mapping has the destination" : to)
         .done();
   }
   if (what == "encapsulated") {
-    const bool has_path = !text(step, "spi").empty();
-    const auto id = text(step, "trace_id");
+    const bool has_path = !field_text(step, "spi").empty();
+    const auto id = field_text(step, "trace_id");
     return words{}
-        .add("to RLOC ", text(step, "to_rloc"))
-        .add(has_path ? "SPI/SI " + text(step, "spi") + "/" + text(step, "si") : "plain LISP")
-        .add(text(step, "outer_bytes") + " B")
+        .add("to RLOC ", field_text(step, "to_rloc"))
+        .add(has_path ? "SPI/SI " + field_text(step, "spi") + "/" + field_text(step, "si") : "plain LISP")
+        .add(field_text(step, "outer_bytes") + " B")
         .add(id == "carried" || id.empty() ? "" : "without its id: " + id)
         .done();
   }
   if (what == "waiting")
-    return "for the MAC address of " + text(step, "neighbour") + ", to leave by " + text(step, "port");
+    return "for the MAC address of " + field_text(step, "neighbour") + ", to leave by " + field_text(step, "port");
   if (what == "sent")
-    return "by " + text(step, "port");
+    return "by " + field_text(step, "port");
   if (what == "answered")
     return "by the edge itself";
   if (what == "dropped")
-    return words{}.add(text(step, "reason")).add("came by ", text(step, "in_port")).done();
+    return words{}.add(field_text(step, "reason")).add("came by ", field_text(step, "in_port")).done();
   if (what == "handed_over")
-    return "to " + text(step, "to");
+    return "to " + field_text(step, "to");
   if (what == "remembered")
-    return words{}.add("decided before").add("path ", text(step, "path")).add("version ", text(step, "version")).done();
+    return words{}
+        .add("decided before")
+        .add("path ", field_text(step, "path"))
+        .add("version ", field_text(step, "version"))
+        .done();
   if (what == "decided")
-    return "chain " + text(step, "chain") + ", by " + text(step, "policy") +
-           (text(step, "because").empty() ? "" : ": " + text(step, "because"));
+    return "chain " + field_text(step, "chain") + ", by " + field_text(step, "policy") +
+           (field_text(step, "because").empty() ? "" : ": " + field_text(step, "because"));
   if (what == "no_candidate")
-    return "class " + text(step, "class") + " has no healthy instance";
+    return "class " + field_text(step, "class") + " has no healthy instance";
   if (what == "path_published")
-    return "path " + text(step, "path");
+    return "path " + field_text(step, "path");
   if (what == "provisional")
-    return "without the store, to be published later, path " + text(step, "path");
+    return "without the store, to be published later, path " + field_text(step, "path");
   if (what == "path")
-    return text(step, "path") + (is_true(step, "to_be_made") ? ", to be made" : ", known");
+    return field_text(step, "path") + (is_true(step, "to_be_made") ? ", to be made" : ", known");
   if (what == "put_if_absent")
     return put_words(step);
   if (what == "store" || what == "looked_up")
     return store_words(step);
   if (what == "refused")
-    return text(step, "reason") + ": " + text(step, "answer");
+    return field_text(step, "reason") + ": " + field_text(step, "answer");
   if (what == "path_resolved")
-    return words{}.add("path ", text(step, "path")).add(text(step, "instances")).done();
+    return words{}.add("path ", field_text(step, "path")).add(field_text(step, "instances")).done();
   if (what == "programmed")
-    return text(step, "answer").empty() ? words{}.add("path ", text(step, "path")).add(text(step, "instances")).done()
-                                        : words{}.add(text(step, "answer")).add(text(step, "reason")).done();
+    return field_text(step, "answer").empty()
+               ? words{}.add("path ", field_text(step, "path")).add(field_text(step, "instances")).done()
+               : words{}.add(field_text(step, "answer")).add(field_text(step, "reason")).done();
   if (what == "verdict")
-    return words{}.add(text(step, "result")).add(text(step, "reason")).done();
+    return words{}.add(field_text(step, "result")).add(field_text(step, "reason")).done();
   // A step of a later version: its fields as they are.
   words out;
   if (const auto& fields = at(step, {"fields"}); fields.is_object())

@@ -10,7 +10,7 @@
 namespace glocal::actors {
 namespace {
 
-constexpr std::chrono::milliseconds retry_pause{500};
+constexpr std::chrono::milliseconds erase_again_after{500};
 /// More under way than the switch has new flows, so that it keeps up with them; few enough not to stand in their way.
 constexpr std::size_t window = 2048, rows_together = 512;
 static_assert(rows_together <= store::limits::batch_operations);
@@ -40,7 +40,7 @@ void flow_eraser::add_unanswered(const connection_key& of) {
 
 void flow_eraser::wake_later() {
   if (!std::exchange(is_woken_, true))
-    self_.delayed_send(&self_, retry_pause, erasures_due{});
+    self_.delayed_send(&self_, erase_again_after, erasures_due{});
 }
 
 void flow_eraser::list(std::vector<connection_key>& out) const {

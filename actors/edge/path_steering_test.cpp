@@ -9,7 +9,7 @@ using namespace glocal::actors;
 
 namespace {
 
-using instances = std::vector<std::string>;
+using instance_names = std::vector<std::string>;
 
 /// A service of a stateful firewall and a stateless optimiser; fw-1 and opt-1 are at "here".
 struct world {
@@ -44,7 +44,7 @@ struct world {
       out.candidates.push_back({name, instance(name).node, {}, flows, 0});
     it.update(out);
   }
-  void path(model::path_id id, instances chain, store::revision version = 1) {
+  void path(model::path_id id, instance_names chain, store::revision version = 1) {
     it.update(id, model::service_path{id, "web", std::move(chain)}, version);
   }
   /// Takes the changes over, as if all were accepted.
@@ -99,13 +99,13 @@ TEST_CASE("when no instance is left, the class's rule says whether its flows go 
     return;
   }
   REQUIRE(changes.size() == 1);
-  CHECK(changes[0].path.instances == instances{"fw-1", ""});
+  CHECK(changes[0].path.instances == instance_names{"fw-1", ""});
 
   // And come back when it has one again.
   w.it.turned(world::instance("opt-1"), true);
   const auto back = w.accept(w.it.repairs());
   REQUIRE(back.size() == 1);
-  CHECK(back[0].path.instances == instances{"fw-1", "opt-1"});
+  CHECK(back[0].path.instances == instance_names{"fw-1", "opt-1"});
 }
 
 TEST_CASE("flows that do not take a branch stay out of it, whatever becomes of its instances") {
@@ -129,7 +129,7 @@ TEST_CASE("an instance that is to take no more flows gives its own away when the
   w.digest("opt", {{"opt-2", 10}});
   const auto changes = w.accept(w.it.repairs());
   REQUIRE(changes.size() == 1);
-  CHECK(changes[0].path.instances == instances{"fw-1", "opt-2"});
+  CHECK(changes[0].path.instances == instance_names{"fw-1", "opt-2"});
 }
 
 TEST_CASE("an instance that moved away is no longer its former edge's to look after") {
@@ -144,7 +144,7 @@ TEST_CASE("an instance that moved away is no longer its former edge's to look af
   w.it.unreachable({"there"}, {2}); // so it is lost, although it worked when it was here
   const auto changes = w.it.repairs();
   REQUIRE(changes.size() == 1);
-  CHECK(changes[0].path.instances == instances{"fw-1", "opt-5"});
+  CHECK(changes[0].path.instances == instance_names{"fw-1", "opt-5"});
 }
 
 TEST_CASE("flows that began without a stateful function end without it") {
@@ -178,7 +178,7 @@ TEST_CASE("an edge gives way to one that leads a path back again and again, unti
     auto other = world::instance("opt-11");
     w.it.turned(other, true);
     w.it.turned(world::instance("opt-1"), false);
-    CHECK(w.it.repairs().at(0).path.instances == instances{"fw-2", "opt-11"});
+    CHECK(w.it.repairs().at(0).path.instances == instance_names{"fw-2", "opt-11"});
   }
   SECTION("another outage") {
     w.it.unreachable({"there", "yonder"}, {2});
@@ -211,7 +211,7 @@ TEST_CASE("a hot instance of a stateless class gives away whole paths until the 
   const auto moved = balance("opt");
   CHECK(moved.size() == 4);
   for (const auto& change : moved)
-    CHECK(change.path.instances == instances{"fw-1", "opt-2"});
+    CHECK(change.path.instances == instance_names{"fw-1", "opt-2"});
 
   SECTION("and waits until that can be seen") {
     for (int i = 0; i < path_steering::settling_digests; ++i) {
@@ -251,7 +251,7 @@ TEST_CASE("an instance is hot by its packets, however many flows they are of") {
   }
   REQUIRE(moved.size() == 1);
   CHECK(moved[0].path.id <= 4);
-  CHECK(moved[0].path.instances == instances{"fw-1", "opt-2"});
+  CHECK(moved[0].path.instances == instance_names{"fw-1", "opt-2"});
 }
 
 TEST_CASE("packets that have ended since the digest move no path") {
@@ -315,7 +315,7 @@ TEST_CASE("a path keeps its classes when its service gets others") {
     w.it.turned(world::instance("fw-1"), false);
     const auto changes = w.it.repairs();
     REQUIRE(changes.size() == 1);
-    CHECK(changes[0].path.instances == instances{"fw-2", "opt-1"});
+    CHECK(changes[0].path.instances == instance_names{"fw-2", "opt-1"});
   }
   SECTION("nothing takes the place of one that was gone past") {
     w.path(2, {std::string{model::bypassed}, "opt-2"});

@@ -9,8 +9,8 @@ using namespace std::chrono_literals;
 namespace {
 
 /// Edges in a line, 2 ms between neighbours: west - here - east - far.
-struct line {
-  line() {
+struct edges_in_line {
+  edges_in_line() {
     for (std::size_t i = 0; i < 4; ++i)
       for (std::size_t k = 0; k < 4; ++k)
         if (i != k)
@@ -34,7 +34,7 @@ struct line {
 } // namespace
 
 TEST_CASE("an instance moves to where its flows are, when they have been there for a while") {
-  line w;
+  edges_in_line w;
   w.see(w.far, w.far);
   CHECK_FALSE(w.look(0s));
   CHECK_FALSE(w.look(29s));
@@ -43,7 +43,7 @@ TEST_CASE("an instance moves to where its flows are, when they have been there f
 }
 
 TEST_CASE("an instance stays where moving gains little, or where few flows ask for it") {
-  line w;
+  edges_in_line w;
   SECTION("it is on their way") {
     w.see(w.west, w.east);
   }
@@ -59,7 +59,7 @@ TEST_CASE("an instance stays where moving gains little, or where few flows ask f
 }
 
 TEST_CASE("the wait begins again when another place is better") {
-  line w;
+  edges_in_line w;
   w.see(w.far, w.far);
   CHECK_FALSE(w.look(0s));
   w.see(w.west, w.west, 512);

@@ -17,7 +17,7 @@ namespace glocal::actors {
 namespace {
 
 /// Pause before the store is asked again.
-constexpr std::chrono::milliseconds retry_pause{500};
+constexpr std::chrono::milliseconds publish_again_after{500};
 /// Flows under way to the store at once: a few of the client's batches to each slot.
 constexpr std::size_t publication_window = 1024;
 /// Flows that have roamed away, of which the store is asked at once.
@@ -171,7 +171,7 @@ void service_module::await_publication(remembered_flow& flow) {
 
 void service_module::publish_later() {
   if (!std::exchange(publishes_later_, true))
-    delayed_send(this, retry_pause, runtime::tick_atom_v);
+    delayed_send(this, publish_again_after, runtime::tick_atom_v);
 }
 
 void service_module::publish_waiting() {
@@ -224,7 +224,7 @@ void service_module::settle(const connection_key& of, const expected<store::op_r
     return publish_later();
   }
   // For as long as a failure takes to be noticed, and another attempt to be made, there was none.
-  if (is_cut_off_ && clock().now() - last_failure_ > settings_.decision_deadline + retry_pause) {
+  if (is_cut_off_ && clock().now() - last_failure_ > settings_.decision_deadline + publish_again_after) {
     is_cut_off_ = false;
     spdlog::info("the store answers again: service {} publishes before it programs", settings_.service.name);
   }

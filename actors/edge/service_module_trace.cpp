@@ -13,10 +13,6 @@ namespace glocal::actors {
 
 namespace {
 
-std::uint64_t nanoseconds(std::chrono::steady_clock::time_point time) {
-  return static_cast<std::uint64_t>(time.time_since_epoch().count());
-}
-
 std::string joined(const std::vector<std::string>& names) {
   std::string out;
   for (const auto& name : names)
@@ -40,7 +36,7 @@ const char* name_of(store::op_code code) noexcept {
 trace_entry service_module::entry(dataplane::trace_id trace, std::string what, std::vector<trace_field> fields) const {
   trace_entry out;
   out.trace = trace;
-  out.at_ns = nanoseconds(clock().now());
+  out.at_ns = trace_time_ns(clock().now());
   out.node = settings_.edge;
   out.who = "service/" + settings_.service.name;
   out.what = std::move(what);

@@ -26,10 +26,6 @@ constexpr std::size_t max_traced_holds = 1024;
 /// Records taken from the switch before its events get their turn.
 constexpr std::size_t trace_batches = 16;
 
-std::uint64_t nanoseconds(std::chrono::steady_clock::time_point time) {
-  return static_cast<std::uint64_t>(time.time_since_epoch().count());
-}
-
 caf::error refusal(const std::string& why) {
   return caf::make_error(caf::sec::invalid_argument, why);
 }
@@ -52,7 +48,7 @@ caf::result<std::uint64_t> switch_agent::begin(const begin_trace& wanted) {
   const auto now = clock().now();
   if (const auto running = book.last_session(); running.is_running && !wanted.replace) {
     const auto left = std::chrono::duration_cast<std::chrono::seconds>(
-        std::chrono::nanoseconds{running.until_ns - std::min(running.until_ns, nanoseconds(now))});
+        std::chrono::nanoseconds{running.until_ns - std::min(running.until_ns, trace_time_ns(now))});
     return caf::make_error(caf::sec::runtime_error, "a trace runs on " + settings_.node + " already, for at most " +
                                                         std::to_string(left.count() + 1) + " s more");
   }
@@ -67,13 +63,13 @@ caf::result<std::uint64_t> switch_agent::begin(const begin_trace& wanted) {
     session.filter.match.in_port = port;
   }
   session.packets = wanted.packets;
-  session.until_ns = nanoseconds(now + wanted.duration);
+  session.until_ns = trace_time_ns(now + wanted.duration);
   session.id_prefix = (entropy() & 0xff'ffff) | 1;
   // So that who knows the session knows its packets; 52 bits, exact in any JSON number.
   session.id = std::uint64_t{entropy() & 0xfff'ffff} << 24 | session.id_prefix;
   session.drops_only = wanted.drops_only;
   session.anywhere = wanted.anywhere;
-  book.begin_session({session.id, true, {}, session.until_ns, nanoseconds(now)});
+  book.begin_session({session.id, true, {}, session.until_ns, trace_time_ns(now)});
   submit(order);
   await_trace_tick();
   return session.id;
@@ -89,7 +85,7 @@ void switch_agent::look_after_trace() {
   const auto session = settings_.traces->last_session();
   if (!session.is_running)
     return;
-  const auto now = nanoseconds(clock().now());
+  const auto now = trace_time_ns(clock().now());
   const auto patience = std::chrono::nanoseconds{trace_reader_patience};
   const bool is_over = now >= session.until_ns;
   if (!is_over && now < session.read_at_ns + static_cast<std::uint64_t>(patience.count())) {
@@ -140,7 +136,7 @@ void switch_agent::file(const trace_record& record) {
 trace_entry switch_agent::entry(trace_id trace, std::string what, std::vector<trace_field> fields) const {
   trace_entry out;
   out.trace = trace;
-  out.at_ns = nanoseconds(clock().now());
+  out.at_ns = trace_time_ns(clock().now());
   out.node = settings_.node;
   out.who = "switch agent";
   out.what = std::move(what);

@@ -21,6 +21,11 @@
 
 namespace glocal::actors {
 
+/// A moment as the steps of a trace have it.
+inline std::uint64_t trace_time_ns(std::chrono::steady_clock::time_point time) noexcept {
+  return static_cast<std::uint64_t>(time.time_since_epoch().count());
+}
+
 struct trace_field {
   std::string name;
   std::variant<std::string, std::uint64_t, double, bool> value;

@@ -11,6 +11,7 @@ glocal_fuzzer(map_cache_fuzz SOURCES map_cache_fuzz.cpp LINKS glocal_map_server 
 
 # Its sockets.
 glocal_library(glocal_lisp_endpoint SOURCES split_port.cpp udp_endpoint.cpp LINKS glocal_lisp)
+glocal_alone(udp_endpoint.cpp)
 glocal_test(udp_endpoint_test SOURCES split_port_test.cpp udp_endpoint_test.cpp LINKS glocal_lisp_endpoint)
 
 # The role: an actor around both.
@@ -19,4 +20,4 @@ glocal_library(glocal_actors_lisp
   LINKS glocal_map_server glocal_lisp_endpoint glocal_runtime glocal_actors_store)
 target_precompile_headers(glocal_actors_lisp REUSE_FROM glocal_caf_pch)
 glocal_test(lisp_actor_test SOURCES lisp_actor_test.cpp LINKS glocal_actors_lisp)
-target_precompile_headers(lisp_actor_test PRIVATE <caf/all.hpp>)
+target_precompile_headers(lisp_actor_test REUSE_FROM glocal_caf_pch)

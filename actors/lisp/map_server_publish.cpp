@@ -14,7 +14,7 @@ constexpr std::chrono::seconds take_over_after{1};
 /// Written together: a quarter of what a batch may have.
 constexpr std::size_t publications_at_once = store::limits::batch_operations / 4;
 
-std::string bytes_of(const xtr_identity& who) {
+std::string identity_bytes(const xtr_identity& who) {
   std::string out(model::lisp_subscription::xtr_bytes, '\0');
   std::copy(who.xtr_id.begin(), who.xtr_id.end(), out.begin());
   store_be64(reinterpret_cast<std::byte*>(out.data()) + who.xtr_id.size(), who.site_id);
@@ -43,7 +43,7 @@ bool map_server::subscribe(const map_request& message, const instance_prefix& wa
   model::lisp_subscription made;
   made.tenant = wanted.instance_id;
   made.eid = wanted.prefix;
-  made.xtr = bytes_of(*message.identity);
+  made.xtr = identity_bytes(*message.identity);
   made.site = of->name;
   made.rloc = who.to.address;
   made.nonce = message.nonce;

@@ -13,7 +13,7 @@ using store::frame_kind;
 
 namespace {
 
-constexpr std::chrono::seconds tick_period{1};
+constexpr std::chrono::seconds watch_tick_period{1};
 /// Streams of one watch at one node; slots that move one by one would make it hundreds.
 constexpr std::size_t most_streams_a_node = 4;
 
@@ -307,7 +307,7 @@ std::size_t client_watches::suspect_count() const {
 
 void client_watches::arm_tick() {
   if (!watches_.empty() && !std::exchange(tick_armed_, true))
-    self_.delayed_send(&self_, tick_period, runtime::tick_atom_v);
+    self_.delayed_send(&self_, watch_tick_period, runtime::tick_atom_v);
 }
 
 std::optional<std::size_t> client_watches::index_of(const std::string& node) const {

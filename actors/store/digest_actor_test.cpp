@@ -13,8 +13,8 @@ using store::table;
 
 namespace {
 
-struct fixture : store_cluster {
-  fixture() {
+struct digest_cluster : store_cluster {
+  digest_cluster() {
     for (auto& [name, host] : hosts)
       sim.own(sim.system().spawn<digest_actor>(digest_settings{ring, name}, add_client(host.transport)));
     sim.run();
@@ -49,7 +49,7 @@ struct fixture : store_cluster {
 
 } // namespace
 
-TEST_CASE_METHOD(fixture, "a digest holds the healthy, placed instances of its class, least flows first") {
+TEST_CASE_METHOD(digest_cluster, "a digest holds the healthy, placed instances of its class, least flows first") {
   place("fw-1", "fw", "dc1");
   place("fw-2", "fw", "dc2");
   place("fw-3", "fw", "dc2");
@@ -65,7 +65,7 @@ TEST_CASE_METHOD(fixture, "a digest holds the healthy, placed instances of its c
   CHECK(digest("other") == "none");
 }
 
-TEST_CASE_METHOD(fixture, "a digest follows its instances about once a second") {
+TEST_CASE_METHOD(digest_cluster, "a digest follows its instances about once a second") {
   place("fw-1", "fw", "dc1");
   place("fw-2", "fw", "dc2");
   report("fw-1", "fw", 1);
@@ -85,7 +85,7 @@ TEST_CASE_METHOD(fixture, "a digest follows its instances about once a second") 
   CHECK(digest("fw").empty());
 }
 
-TEST_CASE_METHOD(fixture, "new flows are kept off an instance that went down at once") {
+TEST_CASE_METHOD(digest_cluster, "new flows are kept off an instance that went down at once") {
   place("fw-1", "fw", "dc1");
   place("fw-2", "fw", "dc2");
   report("fw-1", "fw", 1);
@@ -97,7 +97,7 @@ TEST_CASE_METHOD(fixture, "new flows are kept off an instance that went down at 
   CHECK(digest("fw") == "fw-2@dc2:2 ");
 }
 
-TEST_CASE_METHOD(fixture, "one node writes a class's digest, and only when it changed") {
+TEST_CASE_METHOD(digest_cluster, "one node writes a class's digest, and only when it changed") {
   place("fw-1", "fw", "dc1");
   for (std::uint64_t i = 1; i <= 5; ++i) {
     report("fw-1", "fw", 1, true, i);
@@ -113,7 +113,7 @@ TEST_CASE_METHOD(fixture, "one node writes a class's digest, and only when it ch
   CHECK(written == 1);
 }
 
-TEST_CASE_METHOD(fixture, "a class with more instances than a digest holds is dealt into hands of equal load") {
+TEST_CASE_METHOD(digest_cluster, "a class with more instances than a digest holds is dealt into hands of equal load") {
   for (std::uint64_t i = 0; i < 80; ++i) {
     const auto name = "fw-" + std::to_string(100 + i);
     place(name, "fw", "dc1");
@@ -151,7 +151,7 @@ TEST_CASE_METHOD(fixture, "a class with more instances than a digest holds is de
   CHECK(!hand_of(1));
 }
 
-TEST_CASE_METHOD(fixture, "where capacities are known, load is measured by them") {
+TEST_CASE_METHOD(digest_cluster, "where capacities are known, load is measured by them") {
   place("fw-1", "fw", "dc1");
   place("fw-2", "fw", "dc1");
   put(table::instances, "fw-2", model::encode(model::vnf_instance{"fw-2", "fw", "dc1", ip_address::v4(1), 1000}));

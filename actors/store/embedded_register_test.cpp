@@ -12,15 +12,15 @@
 using namespace glocal;
 using namespace glocal::actors;
 using store::frame_kind;
-using kind = store::set_outcome::kind;
+using outcome_kind = store::set_outcome::kind;
 
 namespace {
 
 const store::member a{"s1", 1}, b{"s2", 1};
 
 /// One node with a register of four slots on a disk, and another that asks.
-struct fixture {
-  fixture() { start(); }
+struct register_fixture {
+  register_fixture() { start(); }
 
   void start() {
     const auto server = simulation.own(simulation.system().spawn<embedded_register_server>(
@@ -49,25 +49,26 @@ struct fixture {
 
 } // namespace
 
-TEST_CASE_METHOD(fixture, "an embedded register sets what was expected, and remembers it over a restart") {
+TEST_CASE_METHOD(register_fixture, "an embedded register sets what was expected, and remembers it over a restart") {
   CHECK(ask({2})->now.version == 0);
   const auto first = ask({2, 0, store::slot_view{1, a, {a}}});
-  REQUIRE(first->what == kind::done);
-  CHECK(ask({2, 0, store::slot_view{1, b, {b}}})->what == kind::conflict);
+  REQUIRE(first->what == outcome_kind::done);
+  CHECK(ask({2, 0, store::slot_view{1, b, {b}}})->what == outcome_kind::conflict);
   start();
   const auto after = ask({2});
   CHECK(after->now == first->now);
-  CHECK(ask({2, after->now.version, store::slot_view{2, b, {a, b}}})->what == kind::done);
+  CHECK(ask({2, after->now.version, store::slot_view{2, b, {a, b}}})->what == outcome_kind::done);
   CHECK(ask({3})->now.version == 0);
 }
 
-TEST_CASE_METHOD(fixture, "an embedded register whose disk fails says that it does not know") {
+TEST_CASE_METHOD(register_fixture, "an embedded register whose disk fails says that it does not know") {
   disk->broken = true;
-  CHECK(ask({2, 0, store::slot_view{1, a, {a}}})->what == kind::unknown);
+  CHECK(ask({2, 0, store::slot_view{1, a, {a}}})->what == outcome_kind::unknown);
 }
 
-TEST_CASE_METHOD(fixture, "an embedded register that can't read what it had said does not say that it was never set") {
-  REQUIRE(ask({2, 0, store::slot_view{1, a, {a}}})->what == kind::done);
+TEST_CASE_METHOD(register_fixture,
+                 "an embedded register that can't read what it had said does not say that it was never set") {
+  REQUIRE(ask({2, 0, store::slot_view{1, a, {a}}})->what == outcome_kind::done);
   for (auto& [key, row] : disk->slots.at(2).entries)
     row = {row.table(), row.key(), "not a view", row.version(), 0};
   start();

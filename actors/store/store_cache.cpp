@@ -14,7 +14,7 @@ using store::op_result;
 namespace {
 
 /// The client answers in time; CAF's own time-out is for the case that it is gone or stuck.
-constexpr std::chrono::milliseconds grace{500};
+constexpr std::chrono::milliseconds cache_grace{500};
 
 } // namespace
 
@@ -103,7 +103,7 @@ void store_cache::pass(passed_batch passed, std::chrono::milliseconds within, re
   }
   messages::execute order{passed.operations, within};
   const auto shared = std::make_shared<passed_batch>(std::move(passed));
-  request(client_, within + grace, std::move(order))
+  request(client_, within + cache_grace, std::move(order))
       .then(
           [this, done, shared](messages::executed& answer) {
             settle(*shared, answer.reply);
@@ -138,7 +138,7 @@ caf::response_promise store_cache::lease(const messages::lease& asked) {
     promise.delegate(client_, asked);
     return promise;
   }
-  request(client_, asked.within + grace, asked)
+  request(client_, asked.within + cache_grace, asked)
       .then(
           [this, promise](const messages::leased& answer) mutable {
             cache_.forget_all();

@@ -13,8 +13,8 @@ using store::table;
 namespace {
 
 /// Users of the node share a cache; `other` writes past it, as other nodes do.
-struct fixture : store_cluster {
-  explicit fixture(std::optional<std::uint64_t> seed = std::nullopt) : store_cluster{seed} {
+struct cached_cluster : store_cluster {
+  explicit cached_cluster(std::optional<std::uint64_t> seed = std::nullopt) : store_cluster{seed} {
     cache = sim.own(sim.system().spawn<store_cache>(store::cache_options{}, client));
     cached = std::make_unique<remote_store>(sim.own(sim.system().spawn<store_user>("cached", cache)));
   }
@@ -50,11 +50,11 @@ struct fixture : store_cluster {
 TEST_CASE("a store behind a cache keeps the contract of a store") {
   const auto seed = GENERATE(0u, 1u, 2u);
   INFO("seed " << seed);
-  fixture cluster{seed == 0 ? std::nullopt : std::optional<std::uint64_t>{seed}};
+  cached_cluster cluster{seed == 0 ? std::nullopt : std::optional<std::uint64_t>{seed}};
   check_store_contract(cluster);
 }
 
-TEST_CASE_METHOD(fixture, "a second read costs no frame, and follows what others write") {
+TEST_CASE_METHOD(cached_cluster, "a second read costs no frame, and follows what others write") {
   write_elsewhere("p", "1");
   CHECK(value("p") == "1"); // opens the watch
   CHECK(value("p") == "1"); // fills
@@ -69,7 +69,7 @@ TEST_CASE_METHOD(fixture, "a second read costs no frame, and follows what others
   CHECK(said("entries") == "1");
 }
 
-TEST_CASE_METHOD(fixture, "what was written here is read here at once, and beside it in a batch") {
+TEST_CASE_METHOD(cached_cluster, "what was written here is read here at once, and beside it in a batch") {
   REQUIRE(value("p").empty());
   const auto put = [&](const std::string& to) {
     std::vector<std::string> seen;
@@ -91,7 +91,8 @@ TEST_CASE_METHOD(fixture, "what was written here is read here at once, and besid
   }
 }
 
-TEST_CASE_METHOD(fixture, "a cut stream makes the cache suspect; its reads fail or are true until it is live again") {
+TEST_CASE_METHOD(cached_cluster,
+                 "a cut stream makes the cache suspect; its reads fail or are true until it is live again") {
   write_elsewhere("p", "1");
   CHECK(value("p") == "1");
   CHECK(value("p") == "1");
@@ -129,7 +130,7 @@ TEST_CASE_METHOD(fixture, "a cut stream makes the cache suspect; its reads fail 
   far.directory->clear();
 }
 
-TEST_CASE_METHOD(fixture, "what a revoked lease took is not read again") {
+TEST_CASE_METHOD(cached_cluster, "what a revoked lease took is not read again") {
   bool granted = false, revoked = false;
   cached->grant_lease(7, 60s, [&](auto result) { granted = bool{result}; });
   sim.run();

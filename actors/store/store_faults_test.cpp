@@ -20,7 +20,7 @@ namespace {
 
 constexpr auto deadline = store_cluster::deadline;
 
-struct fixture : store_cluster {
+struct faulty_cluster : store_cluster {
   using store_cluster::store_cluster;
 
   void watch(contract_copy& copy, table of, std::string prefix = "") {
@@ -69,7 +69,8 @@ struct fixture : store_cluster {
 
 } // namespace
 
-TEST_CASE_METHOD(fixture, "a store node that is gone costs its callers the time of a fail-over, and nothing else") {
+TEST_CASE_METHOD(faulty_cluster,
+                 "a store node that is gone costs its callers the time of a fail-over, and nothing else") {
   const auto lost = key_at("s2", table::flows), kept = key_at("s1", table::flows);
   REQUIRE(op(store::put_op{table::flows, lost, "before"})->ok());
   REQUIRE(primary_of(table::flows, lost) == "s2");
@@ -95,7 +96,7 @@ TEST_CASE_METHOD(fixture, "a store node that is gone costs its callers the time 
   CHECK(found == 2);
 }
 
-TEST_CASE_METHOD(fixture, "a node that dies while it speaks is replaced as soon as its connections break") {
+TEST_CASE_METHOD(faulty_cluster, "a node that dies while it speaks is replaced as soon as its connections break") {
   const auto key = key_at("s2", table::flows);
   sim.advance(5s);
   REQUIRE(op(store::put_op{table::flows, key, "before"})->ok()); // the others have just heard of it
@@ -108,7 +109,7 @@ TEST_CASE_METHOD(fixture, "a node that dies while it speaks is replaced as soon 
   CHECK(waited <= 600ms);
 }
 
-TEST_CASE_METHOD(fixture, "with one of three nodes left nothing new is acknowledged, and nothing old is lost") {
+TEST_CASE_METHOD(faulty_cluster, "with one of three nodes left nothing new is acknowledged, and nothing old is lost") {
   const auto key = key_at("s1", table::flows), other = key_at("s1", table::flows, 1);
   REQUIRE(op(store::put_op{table::flows, key, "before"})->ok());
   kill("s2");
@@ -121,7 +122,7 @@ TEST_CASE_METHOD(fixture, "with one of three nodes left nothing new is acknowled
   CHECK(op(store::put_op{table::flows, other, "y"})->ok());
 }
 
-TEST_CASE_METHOD(fixture, "all nodes are killed at once: what was acknowledged is there afterwards") {
+TEST_CASE_METHOD(faulty_cluster, "all nodes are killed at once: what was acknowledged is there afterwards") {
   std::map<std::string, std::string> told;
   for (int i = 0; i < 100; ++i) {
     const auto key = "k" + std::to_string(i);
@@ -137,7 +138,7 @@ TEST_CASE_METHOD(fixture, "all nodes are killed at once: what was acknowledged i
     CHECK(value(table::paths, key) == expected);
 }
 
-TEST_CASE_METHOD(fixture, "a wiped disk joins again and has everything") {
+TEST_CASE_METHOD(faulty_cluster, "a wiped disk joins again and has everything") {
   const auto key = key_at("s2", table::paths);
   for (int i = 0; i < 50; ++i)
     REQUIRE(op(store::put_op{table::paths, "k" + std::to_string(i), "v"})->ok());
@@ -157,7 +158,7 @@ TEST_CASE_METHOD(fixture, "a wiped disk joins again and has everything") {
   CHECK(value(table::paths, "k49") == "v");
 }
 
-TEST_CASE_METHOD(fixture, "the register is away: slots serve on, and a fail-over waits for it") {
+TEST_CASE_METHOD(faulty_cluster, "the register is away: slots serve on, and a fail-over waits for it") {
   const auto key = key_at("s2", table::paths);
   registers->unreachable = true;
   sim.advance(10s);
@@ -169,7 +170,7 @@ TEST_CASE_METHOD(fixture, "the register is away: slots serve on, and a fail-over
   CHECK(op(store::put_op{table::paths, key, "3"})->ok());
 }
 
-TEST_CASE_METHOD(fixture, "a store node that comes back joins its slots again") {
+TEST_CASE_METHOD(faulty_cluster, "a store node that comes back joins its slots again") {
   const auto key = key_at("s2", table::flows);
   REQUIRE(op(store::put_op{table::flows, key, "before"})->ok());
   kill("s2");
@@ -179,7 +180,7 @@ TEST_CASE_METHOD(fixture, "a store node that comes back joins its slots again") 
   CHECK(value(table::flows, key) == "meanwhile");
 }
 
-TEST_CASE_METHOD(fixture, "nodes that accept but never answer are a timeout: the outcome is unknown") {
+TEST_CASE_METHOD(faulty_cluster, "nodes that accept but never answer are a timeout: the outcome is unknown") {
   sim.network().set_faults([=](const runtime::frame_event& frame) -> runtime::frame_verdict {
     return {frame.to == "e1" && frame.kind >= 0x100, 0ms};
   });
@@ -189,7 +190,7 @@ TEST_CASE_METHOD(fixture, "nodes that accept but never answer are a timeout: the
   CHECK(value(table::flows, key) == "x"); // it had happened
 }
 
-TEST_CASE_METHOD(fixture, "a conditional write whose answer was lost is repeated and reports its own success") {
+TEST_CASE_METHOD(faulty_cluster, "a conditional write whose answer was lost is repeated and reports its own success") {
   const auto key = key_at("s2", table::paths);
   SECTION("put_if_absent") {
     const auto left = lose("s2", "e1", frame_kind::batch_reply, 1);
@@ -223,7 +224,8 @@ TEST_CASE_METHOD(fixture, "a conditional write whose answer was lost is repeated
   }
 }
 
-TEST_CASE_METHOD(fixture, "writes to volatile tables are not repeated: an old value must not overtake a new one") {
+TEST_CASE_METHOD(faulty_cluster,
+                 "writes to volatile tables are not repeated: an old value must not overtake a new one") {
   const auto key = key_at("s2", table::status);
   const auto left = lose("s2", "e1", frame_kind::batch_reply, 1);
   const auto first = start_op(store::put_op{table::status, key, "old"});
@@ -236,7 +238,7 @@ TEST_CASE_METHOD(fixture, "writes to volatile tables are not repeated: an old va
   CHECK(value(table::status, key) == "new");
 }
 
-TEST_CASE_METHOD(fixture, "a watch goes to another node when its own is gone, without a gap") {
+TEST_CASE_METHOD(faulty_cluster, "a watch goes to another node when its own is gone, without a gap") {
   const auto here = key_at("s2", table::paths), also = key_at("s2", table::paths, 1), away = key_at("s1", table::paths);
   REQUIRE(op(store::put_op{table::paths, here, "1"})->ok());
   REQUIRE(op(store::put_op{table::paths, also, "1"})->ok());
@@ -274,7 +276,7 @@ TEST_CASE_METHOD(fixture, "a watch goes to another node when its own is gone, wi
 }
 
 TEST_CASE("a watch that missed more than the history holds is resynchronised") {
-  fixture cluster{std::nullopt, store::slot_options{.history_changes = 2, .history_bytes = 1 << 20}};
+  faulty_cluster cluster{std::nullopt, store::slot_options{.history_changes = 2, .history_bytes = 1 << 20}};
   const auto key = cluster.key_at("s2", table::paths);
   contract_copy copy;
   cluster.watch(copy, table::paths);
@@ -299,7 +301,8 @@ TEST_CASE("a watch that missed more than the history holds is resynchronised") {
   CHECK(copy.last_mark() == watch_event::kind::live);
 }
 
-TEST_CASE_METHOD(fixture, "lost watch frames are noticed by the next one, or by the progress mark when none comes") {
+TEST_CASE_METHOD(faulty_cluster,
+                 "lost watch frames are noticed by the next one, or by the progress mark when none comes") {
   const auto key = key_at("s2", table::paths);
   contract_copy copy;
   watch(copy, table::paths);
@@ -320,7 +323,7 @@ TEST_CASE_METHOD(fixture, "lost watch frames are noticed by the next one, or by 
   CHECK(copy.last_mark() == watch_event::kind::live);
 }
 
-TEST_CASE_METHOD(fixture, "a watch over nodes that are silent is suspect after three seconds, not before") {
+TEST_CASE_METHOD(faulty_cluster, "a watch over nodes that are silent is suspect after three seconds, not before") {
   contract_copy copy;
   watch(copy, table::paths);
   sim.advance(10s);
@@ -337,7 +340,7 @@ TEST_CASE_METHOD(fixture, "a watch over nodes that are silent is suspect after t
   CHECK(copy.last_mark() == watch_event::kind::live);
 }
 
-TEST_CASE_METHOD(fixture, "a watch opened while a node is down completes from the others") {
+TEST_CASE_METHOD(faulty_cluster, "a watch opened while a node is down completes from the others") {
   kill("s2");
   const auto key = key_at("s1", table::paths);
   REQUIRE(op(store::put_op{table::paths, key, "1"})->ok());
@@ -348,7 +351,7 @@ TEST_CASE_METHOD(fixture, "a watch opened while a node is down completes from th
   CHECK(copy.last_mark() == watch_event::kind::live);
 }
 
-TEST_CASE_METHOD(fixture, "a client that is gone leaves no streams behind") {
+TEST_CASE_METHOD(faulty_cluster, "a client that is gone leaves no streams behind") {
   contract_copy copy;
   watch(copy, table::paths);
   CHECK(watchers() > 0);
@@ -365,7 +368,7 @@ TEST_CASE_METHOD(fixture, "a client that is gone leaves no streams behind") {
   CHECK(watchers() == 0);
 }
 
-TEST_CASE_METHOD(fixture, "a watcher that ends takes its watches with it") {
+TEST_CASE_METHOD(faulty_cluster, "a watcher that ends takes its watches with it") {
   auto watcher = sim.own(sim.system().spawn<store_user>("short-lived", client));
   remote_store watching{watcher};
   (void)watching.watch(table::paths, "", [](const watch_event&) {});
@@ -378,7 +381,8 @@ TEST_CASE_METHOD(fixture, "a watcher that ends takes its watches with it") {
   CHECK(watchers() == 0);
 }
 
-TEST_CASE_METHOD(fixture, "a lease survives the restart and the loss of a node, with and without entries there") {
+TEST_CASE_METHOD(faulty_cluster,
+                 "a lease survives the restart and the loss of a node, with and without entries there") {
   const auto key = key_at("s2", table::flows);
   REQUIRE_FALSE(lease(store::lease_action::grant, 7));
   REQUIRE(op(store::put_op{table::flows, key, "v", 7})->ok());
@@ -398,7 +402,7 @@ TEST_CASE_METHOD(fixture, "a lease survives the restart and the loss of a node, 
   CHECK(value(table::flows, key).empty());
 }
 
-TEST_CASE_METHOD(fixture, "a lease of three seconds outlives a node that stands still, whenever it stops") {
+TEST_CASE_METHOD(faulty_cluster, "a lease of three seconds outlives a node that stands still, whenever it stops") {
   const auto key = key_at("s2", table::flows);
   REQUIRE_FALSE(lease(store::lease_action::grant, 7, 3s));
   REQUIRE(op(store::put_op{table::flows, key, "v", 7})->ok());
@@ -415,7 +419,7 @@ TEST_CASE_METHOD(fixture, "a lease of three seconds outlives a node that stands 
   CHECK(value(table::flows, key) == "v");
 }
 
-TEST_CASE_METHOD(fixture, "an owner that was cut off longer than its lease is told that it lost it") {
+TEST_CASE_METHOD(faulty_cluster, "an owner that was cut off longer than its lease is told that it lost it") {
   const auto key = key_at("s2", table::flows);
   REQUIRE_FALSE(lease(store::lease_action::grant, 7));
   REQUIRE(op(store::put_op{table::flows, key, "v", 7})->ok());
@@ -431,7 +435,8 @@ TEST_CASE_METHOD(fixture, "an owner that was cut off longer than its lease is to
   CHECK(op(store::put_op{table::flows, key, "again", 7})->ok());
 }
 
-TEST_CASE_METHOD(fixture, "a broken disk takes its replicas out, says so, and costs nothing that was acknowledged") {
+TEST_CASE_METHOD(faulty_cluster,
+                 "a broken disk takes its replicas out, says so, and costs nothing that was acknowledged") {
   const auto key = key_at("s2", table::flows);
   REQUIRE(op(store::put_op{table::flows, key, "before"})->ok());
   hosts.at("s2").disks.set_broken(true);
@@ -449,7 +454,7 @@ TEST_CASE_METHOD(fixture, "a broken disk takes its replicas out, says so, and co
   CHECK(value(table::flows, key) == "after");
 }
 
-TEST_CASE_METHOD(fixture, "a frame that is no message of its kind is refused as malformed and harms nothing") {
+TEST_CASE_METHOD(faulty_cluster, "a frame that is no message of its kind is refused as malformed and harms nothing") {
   for (const auto kind :
        {frame_kind::batch_request, frame_kind::scan_request, frame_kind::lease_request, frame_kind::watch_request}) {
     const auto outcome = sim.ask(edge, {"s1", "store"},
@@ -461,7 +466,7 @@ TEST_CASE_METHOD(fixture, "a frame that is no message of its kind is refused as 
   CHECK(op(store::put_op{table::flows, key_at("s1", table::flows), "v"})->ok());
 }
 
-TEST_CASE_METHOD(fixture, "more open operations than the bound are refused at once") {
+TEST_CASE_METHOD(faulty_cluster, "more open operations than the bound are refused at once") {
   for (const auto* node : {"s1", "s2", "s3"})
     kill(node);
   const auto key = key_at("s2", table::flows);
@@ -479,7 +484,7 @@ TEST_CASE_METHOD(fixture, "more open operations than the bound are refused at on
   CHECK(state("store client", "open_operations") == "0");
 }
 
-TEST_CASE_METHOD(fixture, "an idle cluster sends marks, and heartbeats of all slots of a shard in one frame") {
+TEST_CASE_METHOD(faulty_cluster, "an idle cluster sends marks, and heartbeats of all slots of a shard in one frame") {
   contract_copy copy;
   watch(copy, table::paths);
   watch(copy, table::digests);
@@ -505,7 +510,7 @@ TEST_CASE_METHOD(fixture, "an idle cluster sends marks, and heartbeats of all sl
 TEST_CASE("under random faults every key has one winner that all are told, and copies converge") {
   const auto seed = GENERATE(range(1u, 16u));
   INFO("seed " << seed << "; replay: actors_store_test \"under random faults*\"");
-  fixture cluster{seed, store::slot_options{.history_changes = 4, .history_bytes = 1 << 20}};
+  faulty_cluster cluster{seed, store::slot_options{.history_changes = 4, .history_bytes = 1 << 20}};
   std::mt19937 random{seed};
   const auto below = [&](unsigned bound) { return static_cast<unsigned>(random() % bound); };
   auto second_edge = cluster.sim.node("e2");

@@ -11,7 +11,7 @@ using kind = store::watch_event::kind;
 
 namespace {
 
-struct fixture : store_cluster {
+struct large_cluster : store_cluster {
   using store_cluster::store_cluster;
 
   /// Keys of one slot: it is large with few of them.
@@ -50,7 +50,7 @@ struct fixture : store_cluster {
 
 } // namespace
 
-TEST_CASE_METHOD(fixture, "a watch gets tables that are larger than its connections' windows, each row once") {
+TEST_CASE_METHOD(large_cluster, "a watch gets tables that are larger than its connections' windows, each row once") {
   constexpr std::size_t rows = 1100, slots = 4;
   for (store::slot_id slot = 0; slot < slots; ++slot) // so one node has two of them
     fill(table::user, keys_of(slot, table::user, rows), std::string(5000, 'v'));
@@ -64,7 +64,7 @@ TEST_CASE_METHOD(fixture, "a watch gets tables that are larger than its connecti
   CHECK(copy.count(kind::put) == slots * rows);
 }
 
-TEST_CASE_METHOD(fixture, "what changes while a watch gets a large slot comes after it") {
+TEST_CASE_METHOD(large_cluster, "what changes while a watch gets a large slot comes after it") {
   const auto keys = keys_of(0, table::user, 3000);
   fill(table::user, keys, std::string(5000, 'v'));
   sim.advance(500ms);
@@ -81,7 +81,7 @@ TEST_CASE_METHOD(fixture, "what changes while a watch gets a large slot comes af
   CHECK(std::ranges::all_of(copy.rows, [](const auto& row) { return row.second == "new"; }));
 }
 
-TEST_CASE_METHOD(fixture, "a scan takes several pages to get past many rows that have lapsed") {
+TEST_CASE_METHOD(large_cluster, "a scan takes several pages to get past many rows that have lapsed") {
   auto keys = keys_of(0, table::flows, 2 * store::slot_table::most_passed);
   writer.grant_lease(7, 60s, [](auto) {});
   sim.run();
@@ -98,7 +98,7 @@ TEST_CASE_METHOD(fixture, "a scan takes several pages to get past many rows that
   CHECK(second->entries[0].key == last);
 }
 
-TEST_CASE_METHOD(fixture, "a watcher that falls too far behind loses its stream, and goes on without a gap") {
+TEST_CASE_METHOD(large_cluster, "a watcher that falls too far behind loses its stream, and goes on without a gap") {
   constexpr std::size_t rows = 2500;
   contract_copy copy;
   watch(copy, table::user);
@@ -112,7 +112,7 @@ TEST_CASE_METHOD(fixture, "a watcher that falls too far behind loses its stream,
 }
 
 TEST_CASE("a busy table does not cost the watchers of a quiet one their history") {
-  fixture cluster{std::nullopt, store::slot_options{.history_bytes = 4096}};
+  large_cluster cluster{std::nullopt, store::slot_options{.history_bytes = 4096}};
   contract_copy copy;
   cluster.watch(copy, table::paths);
   cluster.sim.network().partition({{"e1"}, {"s1", "s2", "s3", "e2"}});
@@ -124,7 +124,7 @@ TEST_CASE("a busy table does not cost the watchers of a quiet one their history"
   CHECK(copy.count(kind::resync) == 0);
 }
 
-TEST_CASE_METHOD(fixture,
+TEST_CASE_METHOD(large_cluster,
                  "all rows of a large lease are gone when it ends, and watchers hear of them little by little") {
   const auto keys = keys_of(0, table::flows, 1000);
   const auto grant = [&] {
@@ -153,7 +153,7 @@ TEST_CASE_METHOD(fixture,
   CHECK(flows.rows == std::map<std::string, std::string>{{keys[500], "new"}});
 }
 
-TEST_CASE_METHOD(fixture, "a lease that is granted again while a slot still has it is renewed there") {
+TEST_CASE_METHOD(large_cluster, "a lease that is granted again while a slot still has it is renewed there") {
   const auto keys = keys_of(0, table::flows, 1);
   writer.grant_lease(7, 4s, [](auto) {});
   sim.run();
@@ -168,7 +168,7 @@ TEST_CASE_METHOD(fixture, "a lease that is granted again while a slot still has 
   CHECK(value(table::flows, keys[0]) == "second");
 }
 
-TEST_CASE_METHOD(fixture, "a renewal that was on its way when its lease ended says so") {
+TEST_CASE_METHOD(large_cluster, "a renewal that was on its way when its lease ended says so") {
   const auto keys = keys_of(0, table::flows, 1);
   writer.grant_lease(7, 2s, [](auto) {});
   sim.run();
@@ -185,7 +185,7 @@ TEST_CASE_METHOD(fixture, "a renewal that was on its way when its lease ended sa
 }
 
 // All who were in one request were told too_large, also those whose writes had happened.
-TEST_CASE_METHOD(fixture, "callers who together find more than a frame holds all get their answers") {
+TEST_CASE_METHOD(large_cluster, "callers who together find more than a frame holds all get their answers") {
   const auto keys = keys_of(0, table::user, 21);
   const auto value_of = [](std::size_t i) { return std::string(200'000, static_cast<char>('a' + i)); };
   for (std::size_t i = 0; i < 20; ++i)

@@ -10,11 +10,11 @@ using store::table;
 
 namespace {
 
-constexpr std::size_t rows = 200, value_bytes = 4000, memory_bytes = 100'000;
+constexpr std::size_t row_count = 200, value_bytes = 4000, memory_bytes = 100'000;
 
 struct small_memory : store_cluster {
   small_memory() : store_cluster{std::nullopt, {}, 3, memory_bytes} {
-    for (std::size_t i = 0; i < rows; ++i)
+    for (std::size_t i = 0; i < row_count; ++i)
       REQUIRE(op(store::put_op{table::user, key(i), text(i)})->ok());
     // The engines write what they have, and then the slots let go of it, some at a time.
     sim.advance(engine_actor::flush_after + 10s);
@@ -29,7 +29,7 @@ struct small_memory : store_cluster {
     return out;
   }
   void check_all() {
-    for (std::size_t i = 0; i < rows; ++i)
+    for (std::size_t i = 0; i < row_count; ++i)
       REQUIRE(value(table::user, key(i)) == text(i));
   }
 
@@ -39,7 +39,7 @@ struct small_memory : store_cluster {
 } // namespace
 
 TEST_CASE_METHOD(small_memory, "what memory does not hold is read from disk, and changes nothing for anybody") {
-  CHECK(sum("store slot", "cold") > 2 * rows);
+  CHECK(sum("store slot", "cold") > 2 * row_count);
   CHECK(sum("store shard", "memory_bytes") <= 3 * memory_bytes);
   check_all();
   const auto taken = op(store::put_if_absent_op{table::user, key(7), "mine"});
@@ -55,11 +55,11 @@ TEST_CASE_METHOD(small_memory, "what memory does not hold is read from disk, and
     if ((next = page->continuation).empty())
       break;
   }
-  CHECK(found == rows);
+  CHECK(found == row_count);
   store::contract_copy copy;
   (void)user->watch(table::user, "", [&copy](const store::watch_event& event) { copy.apply(event); });
   sim.advance(1s);
-  CHECK(copy.rows.size() == rows);
+  CHECK(copy.rows.size() == row_count);
   CHECK(copy.rows[key(9)] == text(9));
   // What was read is in memory again, until others need the room.
   sim.advance(5s);

@@ -25,7 +25,7 @@ constexpr std::size_t burst_bytes = runtime::transport_limits{}.window_bytes / 8
 constexpr std::chrono::seconds full_for_too_long{10};
 /// No further slot is asked for its rows while streams that begin have so much to send.
 constexpr std::size_t most_beginning_bytes = std::size_t{128} << 20;
-constexpr std::chrono::seconds tick_period{1};
+constexpr std::chrono::seconds stream_tick_period{1};
 
 } // namespace
 
@@ -238,7 +238,7 @@ void store_node::on_tick() {
 void store_node::arm_tick() {
   if ((streams_.empty() && leases_.empty()) || std::exchange(tick_armed_, true))
     return;
-  delayed_send(this, tick_period, runtime::tick_atom_v);
+  delayed_send(this, stream_tick_period, runtime::tick_atom_v);
 }
 
 } // namespace glocal::actors

@@ -4,11 +4,11 @@
 
 using namespace glocal;
 using actors::watch_queue;
-using kind = store::watch_record::kind;
+using record_kind = store::watch_record::kind;
 
 namespace {
 
-store::shared_records records_of(std::initializer_list<kind> kinds) {
+store::shared_records records_of(std::initializer_list<record_kind> kinds) {
   const auto all = std::make_shared<std::vector<store::watch_record>>();
   for (const auto what : kinds)
     all->push_back({what, 5, 1, {}});
@@ -25,10 +25,10 @@ TEST_CASE("a large snapshot is read a frame at a time, between its marks and bef
     snapshot->rows.emplace_back(store::table::user, std::to_string(i), value, i + 1, 0);
   const std::weak_ptr<const store::checkpoint> kept = snapshot;
   watch_queue queue;
-  queue.add(records_of({kind::compacted, kind::snapshot_end}), std::move(snapshot));
-  queue.add(records_of({kind::put}), nullptr);
+  queue.add(records_of({record_kind::compacted, record_kind::snapshot_end}), std::move(snapshot));
+  queue.add(records_of({record_kind::put}), nullptr);
   CHECK(queue.bytes() < 2 * watch_queue::frame_bytes);
-  std::vector<kind> told, wanted{kind::compacted};
+  std::vector<record_kind> told, wanted{record_kind::compacted};
   while (!queue.empty()) {
     REQUIRE((kept.expired() || queue.bytes() > watch_queue::frame_bytes));
     std::size_t bytes = 0;
@@ -40,8 +40,8 @@ TEST_CASE("a large snapshot is read a frame at a time, between its marks and bef
       }
     REQUIRE(bytes < watch_queue::frame_bytes + value_bytes);
   }
-  wanted.insert(wanted.end(), rows, kind::snapshot_entry);
-  wanted.insert(wanted.end(), {kind::snapshot_end, kind::put});
+  wanted.insert(wanted.end(), rows, record_kind::snapshot_entry);
+  wanted.insert(wanted.end(), {record_kind::snapshot_end, record_kind::put});
   CHECK(told == wanted);
   CHECK(kept.expired());
 }

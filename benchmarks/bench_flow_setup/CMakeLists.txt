@@ -1,6 +1,7 @@
 add_executable(bench_flow_setup bench_flow_setup.cpp loaded_edge.cpp loaded_switch.cpp)
 target_link_libraries(bench_flow_setup PRIVATE glocal_actors_edge glocal_process glocal_store_processes glocal_switch glocal_wire_testing
                                                CLI11::CLI11 nlohmann_json::nlohmann_json glocal_flags)
+glocal_alone(loaded_switch.cpp)
 target_precompile_headers(bench_flow_setup REUSE_FROM glocal_caf_pch)
 add_dependencies(bench_flow_setup glocald)
 

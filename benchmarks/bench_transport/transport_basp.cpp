@@ -19,8 +19,6 @@ using ack_atom = caf::atom_constant<caf::atom("ack")>;
 using go_atom = caf::atom_constant<caf::atom("go")>;
 using echo_atom = caf::atom_constant<caf::atom("echo")>;
 
-constexpr std::size_t turn = 512;
-
 struct basp_system {
   basp_system() {
     config.load<caf::io::middleman>();
@@ -40,7 +38,7 @@ struct sink_state {
   std::size_t received = 0;
 };
 
-caf::behavior sink(caf::stateful_actor<sink_state>* self) {
+caf::behavior basp_sink(caf::stateful_actor<sink_state>* self) {
   return {
       [](echo_atom, std::string& bytes) { return std::move(bytes); },
       [self](flow_atom, const std::string&) {
@@ -56,8 +54,8 @@ struct source_state {
   clock::time_point begin = clock::now();
 };
 
-caf::behavior source(caf::stateful_actor<source_state>* self, const caf::actor& there, std::size_t bytes,
-                     std::size_t total, std::promise<double>* done) {
+caf::behavior basp_source(caf::stateful_actor<source_state>* self, const caf::actor& there, std::size_t bytes,
+                          std::size_t total, std::promise<double>* done) {
   const std::string body(bytes, 'x');
   const auto go_on = [=] {
     auto& state = self->state;
@@ -123,7 +121,7 @@ public:
 
   double one_way(std::size_t bytes, std::size_t count) override {
     std::promise<double> done;
-    self_.system->spawn(source, there_, bytes, count, &done);
+    self_.system->spawn(basp_source, there_, bytes, count, &done);
     return done.get_future().get();
   }
 
@@ -136,7 +134,7 @@ private:
 
 void serve_basp() {
   basp_system self;
-  const auto there = self.system->spawn(sink);
+  const auto there = self.system->spawn(basp_sink);
   const auto port = self.system->middleman().publish(there, 0, "127.0.0.1");
   if (!port)
     throw std::runtime_error{"BASP: " + self.system->render(port.error())};

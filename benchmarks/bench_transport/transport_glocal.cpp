@@ -23,8 +23,6 @@ using clock = std::chrono::steady_clock;
 
 constexpr std::uint16_t echo_kind = kind_ranges::test + 1, flow_kind = kind_ranges::test + 2,
                         ack_kind = kind_ranges::test + 3;
-/// Messages a source sends before other actors have their turn.
-constexpr std::size_t turn = 512;
 constexpr auto patience = 10s;
 
 /// A Cap'n Proto message of exactly `size` bytes: one struct that is all data.

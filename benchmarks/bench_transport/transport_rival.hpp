@@ -13,6 +13,8 @@ namespace glocal::bench {
 /// Messages under way in one-way runs; the sink acknowledges each quarter of it. The same for all, so that none is
 /// measured by its queues.
 inline constexpr std::size_t one_way_window = 16384;
+/// Messages a source sends before other actors have their turn.
+inline constexpr std::size_t turn = 512;
 /// Calls under way where there is no one-way message.
 inline constexpr std::size_t rpc_window = 256;
 

@@ -16,7 +16,7 @@ namespace {
 
 using kind = rule_change::kind;
 
-rule make_rule(std::string_view match, std::uint32_t priority, std::uint32_t action = 0, std::uint64_t cookie = 0) {
+rule table_rule(std::string_view match, std::uint32_t priority, std::uint32_t action = 0, std::uint64_t cookie = 0) {
   return {parse_rule_match(match).value(), priority, cookie, action};
 }
 
@@ -65,7 +65,7 @@ TEST_CASE("rules come, change and go") {
   const auto reader = table->add_reader();
   CHECK_FALSE(find(*reader, packet_to("10.0.0.1")));
 
-  const auto wide = make_rule("dst=10.0.0.0/8", 5, 1), narrow = make_rule("dst=10.0.0.1", 9, 2);
+  const auto wide = table_rule("dst=10.0.0.0/8", 5, 1), narrow = table_rule("dst=10.0.0.1", 9, 2);
   REQUIRE(table->apply(std::vector<rule_change>{{kind::add, wide}, {kind::add, narrow}}));
   CHECK(table->size() == 2);
   CHECK(find(*reader, packet_to("10.0.0.1"))->action == 2);
@@ -85,13 +85,13 @@ TEST_CASE("rules come, change and go") {
 }
 
 TEST_CASE("a transaction with a change that can't be made changes nothing") {
-  const auto keep = make_rule("dst=10.0.0.0/8", 5, 1);
+  const auto keep = table_rule("dst=10.0.0.0/8", 5, 1);
   const auto table = std::move(rule_table::make(std::vector{keep})).value();
   const auto reader = table->add_reader();
-  const auto refused = table->apply(std::vector<rule_change>{{kind::add, make_rule("dst=10.0.0.1", 9, 2)},
+  const auto refused = table->apply(std::vector<rule_change>{{kind::add, table_rule("dst=10.0.0.1", 9, 2)},
                                                              {kind::remove, keep},
-                                                             {kind::modify, make_rule("dst=10.0.0.9", 1)},
-                                                             {kind::add, make_rule("dst=10.0.0.3", 9, 2)}});
+                                                             {kind::modify, table_rule("dst=10.0.0.9", 1)},
+                                                             {kind::add, table_rule("dst=10.0.0.3", 9, 2)}});
   REQUIRE_FALSE(refused);
   CHECK(refused.error().what == change_error::code::no_such_rule);
   CHECK(refused.error().change == 2);
@@ -104,7 +104,7 @@ TEST_CASE("a transaction with a change that can't be made changes nothing") {
 TEST_CASE("want of memory refuses a transaction and leaves all as it was") {
   classifier_options options;
   options.max_bytes = 64 << 10;
-  const auto keep = make_rule("dst=10.0.0.0/8", 5, 1);
+  const auto keep = table_rule("dst=10.0.0.0/8", 5, 1);
   const auto table = std::move(rule_table::make(std::vector{keep}, options)).value();
   const auto reader = table->add_reader();
   std::vector<rule_change> many;
@@ -128,7 +128,7 @@ TEST_CASE("want of memory refuses a transaction and leaves all as it was") {
 }
 
 TEST_CASE("counters follow a rule through modifications and start anew for the next of its id") {
-  const auto one = make_rule("dst=10.0.0.1", 9, 2);
+  const auto one = table_rule("dst=10.0.0.1", 9, 2);
   const auto table = std::move(rule_table::make(std::vector{one})).value();
   auto first = table->add_reader(), second = table->add_reader();
   REQUIRE(first->count_rules());
@@ -143,7 +143,7 @@ TEST_CASE("counters follow a rule through modifications and start anew for the n
   CHECK(table->counters(ids[0]) == rule_counters{3, 157});
   second.reset();
   CHECK(table->counters(ids[0]) == rule_counters{3, 157});
-  const auto next = table->apply(std::vector<rule_change>{{kind::add, make_rule("dst=10.0.0.2", 9)}}).value();
+  const auto next = table->apply(std::vector<rule_change>{{kind::add, table_rule("dst=10.0.0.2", 9)}}).value();
   CHECK(next[0] == 0);
   CHECK(table->counters(0) == rule_counters{});
   // However many come, each has its counter.
@@ -227,7 +227,7 @@ TEST_CASE("a table agrees with linear search after any transactions") {
           gone.push_back(id);
         }
       if (random.one_in(10)) {
-        changes.push_back({kind::remove, make_rule("dst=203.0.113.77", 12345)});
+        changes.push_back({kind::remove, table_rule("dst=203.0.113.77", 12345)});
         possible = false;
       }
       const auto applied = table->apply(changes);

@@ -6,10 +6,6 @@
 namespace glocal::dataplane {
 namespace {
 
-std::uint64_t nanoseconds(std::chrono::nanoseconds duration) noexcept {
-  return static_cast<std::uint64_t>(duration.count());
-}
-
 bool may_roam_to(const port_config& port, const ip_address& host) noexcept {
   return std::ranges::any_of(port.roaming, [&](const auto& from) { return from.contains(host); });
 }
@@ -24,13 +20,13 @@ std::uint64_t draw_nonce() {
 edge_switch::edge_switch(const switch_config& config, lcore_channel& border, std::uint64_t now_ns)
     : config_{config}, border_{border}, counters_{border.mutable_counters()},
       file_{config.file, config.flows, config.paths}, paths_{config.paths}, flows_{config, counters_, file_},
-      holds_{{.holds = config.holds, .items = config.held_packets, .timeout_ns = nanoseconds(config.hold_timeout)}},
+      holds_{{.holds = config.holds, .items = config.held_packets, .timeout_ns = to_ns(config.hold_timeout)}},
       fragments_{{.packets = config.fragmented_packets,
                   .held = config.held_fragments,
-                  .timeout_ns = nanoseconds(config.fragment_timeout)}},
+                  .timeout_ns = to_ns(config.fragment_timeout)}},
       disputed_{{.holds = config.disputed_packets,
                  .items = config.disputed_packets,
-                 .timeout_ns = nanoseconds(config.dispute_wait)}},
+                 .timeout_ns = to_ns(config.dispute_wait)}},
       neighbours_{config}, tunnels_{config.tunnels}, tracer_{config.trace_clock, border}, tx_{counters_, tracer_},
       eids_{eid_table::make({}).value()}, known_rlocs_{eids_}, check_nonce_{draw_nonce()} {
   untold_paths_.reserve(config.paths);

@@ -7,10 +7,6 @@
 namespace glocal::dataplane {
 namespace {
 
-std::uint64_t nanoseconds(std::chrono::nanoseconds duration) noexcept {
-  return static_cast<std::uint64_t>(duration.count());
-}
-
 /// Why a held packet goes nowhere although its flow was answered: the answer gives this edge no entry for it.
 drop_reason unmatched(packet_in_reason asked) noexcept {
   switch (asked) {
@@ -67,7 +63,7 @@ void edge_switch::follow_connection(std::uint32_t index, std::uint8_t tcp_flags,
     // The tuple may be used again (RFC 9293 section 3.6.1).
     used.tcp_state = assumed_tcp_state(used.eid_generation == eid_generation_ ? used.routes[1] : nullptr);
   if (used.is_closed() && !was_closed)
-    flows_.schedule(index, now_ns_ + nanoseconds(config_.closed_linger));
+    flows_.schedule(index, now_ns_ + to_ns(config_.closed_linger));
 }
 
 /// The flow of `order`, made, moved to the path or just found; `none` when the table is full.
@@ -88,7 +84,7 @@ std::uint32_t edge_switch::install(const install_flow& order, std::uint32_t path
       tell_not_begun(order);
       return none;
     }
-    flows_.about(index).idle_ns = nanoseconds(config_.idle_timeout);
+    flows_.about(index).idle_ns = to_ns(config_.idle_timeout);
     if (!flows_.name_connection(index, planned.name)) {
       flows_.remove(index);
       tell_not_begun(order);
@@ -115,11 +111,11 @@ std::uint32_t edge_switch::install(const install_flow& order, std::uint32_t path
   if (order.cookie != 0)
     identity.cookie = order.cookie;
   if (order.idle_timeout.count() > 0)
-    identity.idle_ns = nanoseconds(order.idle_timeout);
+    identity.idle_ns = to_ns(order.idle_timeout);
   if (order.hard_timeout.count() > 0)
-    identity.hard_ns = nanoseconds(order.hard_timeout);
+    identity.hard_ns = to_ns(order.hard_timeout);
   else if (order.owner && identity.hard_ns == 0)
-    identity.hard_ns = nanoseconds(config_.hard_timeout);
+    identity.hard_ns = to_ns(config_.hard_timeout);
   flows_.schedule(index);
   if (is_there && flow.path_generation == paths_[path_slot].generation && flow.eid_generation == eid_generation_) {
     if (is_taken_over)
@@ -252,7 +248,7 @@ void edge_switch::install_by_eid(arrival& in, bool whatever_follows) noexcept {
     auto& made = flows_[index];
     made.rules_generation = rules_generation_;
     set_routes(made, {route, eids_->lookup(tenant, tuple.source)});
-    flows_.about(index).idle_ns = nanoseconds(config_.idle_timeout);
+    flows_.about(index).idle_ns = to_ns(config_.idle_timeout);
     flows_.schedule(index);
     if (flows_.name_connection(index))
       flows_.save(index);
@@ -358,7 +354,7 @@ void edge_switch::note_held() noexcept {
 
 /// Counts a new flow of that source.
 bool edge_switch::is_modest(flow_origin from) noexcept {
-  const auto rate = token_rate::of(config_.packet_ins_of_modest, nanoseconds(config_.modest_burst));
+  const auto rate = token_rate::of(config_.packet_ins_of_modest, to_ns(config_.modest_burst));
   // Both take it, and one is enough: the other may be a scanner's as well.
   const bool first = sources_[from.source[0]].take(rate, now_ns_),
              second = sources_[from.source[1]].take(rate, now_ns_);
@@ -374,7 +370,7 @@ drop_verdict edge_switch::refused_question(port_id from, bool of_modest) noexcep
   const std::size_t reserve = of_modest ? 2 : 1;
   if (budget.holds > reserve * std::min(holds_.free_holds(), holds_.free_items()))
     return drop_reason::held_port_full;
-  const auto burst = reserve * nanoseconds(config_.packet_in_burst);
+  const auto burst = reserve * to_ns(config_.packet_in_burst);
   if (!budget.packet_ins.take(token_rate::of(config_.packet_ins_per_port, burst), now_ns_) ||
       !budgets_[budget.tenant].tenant_packet_ins.take(token_rate::of(config_.packet_ins_per_tenant, burst), now_ns_))
     return drop_reason::packet_in_policed;
@@ -524,7 +520,7 @@ void edge_switch::refuse_flow(const flow_key& key, drop_reason reason) noexcept 
     return;
   auto& refused = flows_.about(index);
   refused.refusal = reason;
-  refused.idle_ns = nanoseconds(config_.refusal_linger);
+  refused.idle_ns = to_ns(config_.refusal_linger);
   if (flows_.add_entry(index, key.where, {}))
     flows_.schedule(index);
   else

@@ -18,7 +18,7 @@ std::vector<bytes> pieces(const packet_builder& of, std::uint32_t id = 7) {
 packet_builder long_query(std::uint16_t port = 5000) {
   return std::move(query(port).payload(bytes(3000)));
 }
-packet_builder long_request(std::uint16_t port = 51514) {
+packet_builder request_to_cut(std::uint16_t port = 51514) {
   return std::move(request(port, tcp_flag::ack).payload(bytes(2980)));
 }
 
@@ -55,7 +55,7 @@ TEST_CASE("later fragments follow the first one, also those that came before it"
     CHECK(offsets(it, under) == places{0, 2400, 1200});
   }
   SECTION("of a service: all wait for one decision, and cross the function") {
-    const auto parts = pieces(long_request());
+    const auto parts = pieces(request_to_cut());
     it.receive(host, parts[0]);
     it.receive(host, parts[1]);
     const auto questions = it.packet_ins();

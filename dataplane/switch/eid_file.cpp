@@ -16,7 +16,7 @@ namespace glocal::dataplane {
 namespace {
 
 /// Its last character is the version.
-constexpr std::array<char, 8> magic{'g', 'l', 'o', 'c', 'a', 'l', 'E', '1'};
+constexpr std::array<char, 8> eid_file_magic{'g', 'l', 'o', 'c', 'a', 'l', 'E', '1'};
 /// After a write the thread rests so many times as long.
 constexpr int rest_per_write = 49;
 
@@ -85,7 +85,7 @@ void replace(const std::filesystem::path& file, const std::filesystem::path& by,
 
 void write_eids(std::ostream& out, const eid_tables& tables) {
   std::uint64_t sum = 0;
-  put(out, magic, sum);
+  put(out, eid_file_magic, sum);
   write_table(out, *tables.routes, sum);
   write_table(out, *tables.rlocs, sum);
   put(out, sum, sum);
@@ -93,7 +93,7 @@ void write_eids(std::ostream& out, const eid_tables& tables) {
 
 std::optional<eid_tables> read_eids(std::istream& in) {
   std::uint64_t sum = 0, written = 0;
-  if (std::array<char, 8> found{}; !get(in, found, sum) || found != magic)
+  if (std::array<char, 8> found{}; !get(in, found, sum) || found != eid_file_magic)
     return std::nullopt;
   eid_tables out{read_table(in, sum), nullptr};
   if (out.routes != nullptr)

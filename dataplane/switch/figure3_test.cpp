@@ -15,7 +15,7 @@ using namespace glocal::dataplane::testing;
 namespace {
 
 constexpr port_id host_port = 0, underlay_port = 1;
-constexpr std::uint32_t path = 100;
+constexpr std::uint32_t web_path = 100;
 /// A LISP site that is none of our edges.
 constexpr const char* site_rloc = "192.0.9.9";
 
@@ -74,7 +74,7 @@ public:
 
   /// The path as `where` sees it: `chain` in the initiator's order.
   path_program program(const node& where, const std::vector<std::string>& chain) {
-    path_program out{path, {}};
+    path_program out{web_path, {}};
     for (const auto& wanted : chain)
       for (auto& each : nodes)
         for (const auto& candidate : each.functions)
@@ -186,10 +186,10 @@ private:
   }
 };
 
-packet_builder request(std::uint16_t port = 51514, std::uint8_t flags = tcp_flag::ack) {
+packet_builder web_request(std::uint16_t port = 51514, std::uint8_t flags = tcp_flag::ack) {
   return std::move(packet_builder{}.ip("10.1.0.7", "203.0.113.9").tcp(port, 80, flags));
 }
-packet_builder reply(std::uint16_t port = 51514, std::uint8_t flags = tcp_flag::ack) {
+packet_builder web_reply(std::uint16_t port = 51514, std::uint8_t flags = tcp_flag::ack) {
   return std::move(packet_builder{}.ip("203.0.113.9", "10.1.0.7").tcp(80, port, flags));
 }
 
@@ -209,8 +209,12 @@ std::vector<std::string> answer(figure3& network, const std::vector<std::string>
           asked.push_back(each.name + " decides");
           REQUIRE(question.reason == packet_in_reason::rule);
           each.edge.order(set_path{network.program(each, chain)});
-          each.edge.order(install_flow{
-              .tenant = 0, .forward = question.tuple, .path = path, .cookie = 9, .owner = true, .hold = question.hold});
+          each.edge.order(install_flow{.tenant = 0,
+                                       .forward = question.tuple,
+                                       .path = web_path,
+                                       .cookie = 9,
+                                       .owner = true,
+                                       .hold = question.hold});
         }
         network.settle();
       }
@@ -222,7 +226,7 @@ std::vector<std::string> answer(figure3& network, const std::vector<std::string>
 
 TEST_CASE("a connection crosses the same functions in both directions, and only its first edge decides") {
   figure3 network;
-  const auto syn = request(51514, tcp_flag::syn).payload("first").build();
+  const auto syn = web_request(51514, tcp_flag::syn).payload("first").build();
   network.send("subscriber", syn);
   CHECK(network.delivered.empty());
   CHECK(answer(network, {"fw1", "opt1"}) == std::vector<std::string>{"subscriber decides", "dc1 resolves 100",
@@ -232,22 +236,22 @@ TEST_CASE("a connection crosses the same functions in both directions, and only 
   CHECK(network.delivered[0].first == "internet");
   // What arrives is what was sent, three routers further: the ingress edge and two functions.
   CHECK(network.delivered[0].second ==
-        request(51514, tcp_flag::syn).payload("first").ttl(64 - 3).macs(edge_mac, host_mac).build());
+        web_request(51514, tcp_flag::syn).payload("first").ttl(64 - 3).macs(edge_mac, host_mac).build());
 
   network.crossings.clear();
   network.delivered.clear();
-  network.send("internet", reply(51514, tcp_flag::syn | tcp_flag::ack).payload("second").build());
+  network.send("internet", web_reply(51514, tcp_flag::syn | tcp_flag::ack).payload("second").build());
   CHECK(answer(network, {}).empty());
   CHECK(network.crossings == std::vector<std::string>{"opt1<", "fw1<"});
   REQUIRE(network.delivered.size() == 1);
   CHECK(network.delivered[0].first == "subscriber");
   CHECK(network.delivered[0].second ==
-        reply(51514, tcp_flag::syn | tcp_flag::ack).payload("second").ttl(64 - 3).macs(edge_mac, host_mac).build());
+        web_reply(51514, tcp_flag::syn | tcp_flag::ack).payload("second").ttl(64 - 3).macs(edge_mac, host_mac).build());
 
   // From now on nobody asks anything.
   for (int i = 0; i < 10; ++i) {
-    network.send("subscriber", request().payload("data").build());
-    network.send("internet", reply().payload("data").build());
+    network.send("subscriber", web_request().payload("data").build());
+    network.send("internet", web_reply().payload("data").build());
   }
   CHECK(answer(network, {}).empty());
   CHECK(network.delivered.size() == 21);
@@ -262,9 +266,9 @@ TEST_CASE("a connection crosses the same functions in both directions, and only 
 
 TEST_CASE("a second flow of a known path asks only at the edge that decides") {
   figure3 network;
-  network.send("subscriber", request(50001, tcp_flag::syn).build());
+  network.send("subscriber", web_request(50001, tcp_flag::syn).build());
   (void)answer(network, {"fw1", "opt1"});
-  network.send("subscriber", request(50002, tcp_flag::syn).build());
+  network.send("subscriber", web_request(50002, tcp_flag::syn).build());
   CHECK(answer(network, {"fw1", "opt1"}) == std::vector<std::string>{"subscriber decides"});
   CHECK(network.delivered.size() == 2);
 }
@@ -272,18 +276,18 @@ TEST_CASE("a second flow of a known path asks only at the edge that decides") {
 TEST_CASE("one set_path moves the flows of a path to another instance, in both directions") {
   figure3 network;
   for (std::uint16_t port = 50000; port < 50010; ++port)
-    network.send("subscriber", request(port, tcp_flag::syn).build());
+    network.send("subscriber", web_request(port, tcp_flag::syn).build());
   (void)answer(network, {"fw1", "opt1"});
   for (std::uint16_t port = 50000; port < 50010; ++port)
-    network.send("internet", reply(port).build());
+    network.send("internet", web_reply(port).build());
   CHECK(network.vnf("fw1").crossed_forward == 10);
   CHECK(network.vnf("fw1").crossed_reverse == 10);
 
   network.set_path_everywhere({"fw2", "opt1"});
   network.delivered.clear();
   for (std::uint16_t port = 50000; port < 50010; ++port) {
-    network.send("internet", reply(port).build());
-    network.send("subscriber", request(port).build());
+    network.send("internet", web_reply(port).build());
+    network.send("subscriber", web_request(port).build());
   }
   CHECK(answer(network, {}).empty());
   CHECK(network.delivered.size() == 20);
@@ -296,8 +300,8 @@ TEST_CASE("one set_path moves the flows of a path to another instance, in both d
   network.set_path_everywhere({"opt1"});
   network.delivered.clear();
   for (std::uint16_t port = 50000; port < 50010; ++port) {
-    network.send("subscriber", request(port).build());
-    network.send("internet", reply(port).build());
+    network.send("subscriber", web_request(port).build());
+    network.send("internet", web_reply(port).build());
   }
   CHECK(answer(network, {}).empty());
   CHECK(network.delivered.size() == 20);
@@ -307,13 +311,13 @@ TEST_CASE("one set_path moves the flows of a path to another instance, in both d
 
 TEST_CASE("an edge that has not heard of a re-steering yet sends on what is no longer its own") {
   figure3 network;
-  network.send("subscriber", request().build());
+  network.send("subscriber", web_request().build());
   (void)answer(network, {"fw1", "opt1"});
   network.delivered.clear();
   // dc1 knows the new path already, the subscriber's edge does not: it still sends hop 0 to dc1.
   for (const auto* name : {"dc1", "dc2", "internet"})
     network.at(name).edge.order(set_path{network.program(network.at(name), {"opt1"})});
-  network.send("subscriber", request().build());
+  network.send("subscriber", web_request().build());
   CHECK(network.delivered.size() == 1);
   CHECK(network.vnf("fw1").crossed_forward == 1);
   CHECK(network.vnf("opt1").crossed_forward == 2);
@@ -321,7 +325,7 @@ TEST_CASE("an edge that has not heard of a re-steering yet sends on what is no l
 
 TEST_CASE("two edges that hear of a re-steering at different times lose nothing between them") {
   figure3 network;
-  network.send("subscriber", request().build());
+  network.send("subscriber", web_request().build());
   (void)answer(network, {"fw1", "opt1"});
   network.delivered.clear();
   network.crossings.clear();
@@ -337,7 +341,7 @@ TEST_CASE("two edges that hear of a re-steering at different times lose nothing 
   edge_of_first_hop(late.c_str(), before);
   network.carried = 0;
   for (int i = 0; i < 5; ++i)
-    network.send("subscriber", request().build());
+    network.send("subscriber", web_request().build());
   CHECK(network.delivered.empty());
   network.advance(std::chrono::milliseconds{100});
   CHECK(network.delivered.empty());
@@ -352,12 +356,12 @@ TEST_CASE("two edges that hear of a re-steering at different times lose nothing 
 
 TEST_CASE("two edges that point at each other do not play ball for ever") {
   figure3 network;
-  network.send("subscriber", request().build());
+  network.send("subscriber", web_request().build());
   (void)answer(network, {"fw1", "opt1"});
-  network.at("dc1").edge.order(set_path{{path, {remote_hop("192.0.3.1"), remote_hop("192.0.3.1")}}});
-  network.at("dc2").edge.order(set_path{{path, {remote_hop("192.0.2.1"), remote_hop("192.0.2.1")}}});
+  network.at("dc1").edge.order(set_path{{web_path, {remote_hop("192.0.3.1"), remote_hop("192.0.3.1")}}});
+  network.at("dc2").edge.order(set_path{{web_path, {remote_hop("192.0.2.1"), remote_hop("192.0.2.1")}}});
   network.carried = 0;
-  network.send("subscriber", request().build());
+  network.send("subscriber", web_request().build());
   network.advance(std::chrono::milliseconds{200});
   CHECK(network.carried <= 64);
   CHECK(network.at("dc1").edge.drops(drop_reason::nsh_ttl_expired) +

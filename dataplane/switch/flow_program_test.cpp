@@ -10,28 +10,28 @@ using namespace glocal::dataplane;
 
 namespace {
 
-constexpr std::uint32_t tenant = 5, path = 42;
+constexpr std::uint32_t tenant = 5, path_id = 42;
 constexpr port_id subscriber_port = 1, server_port = 2;
 
-const ip_address elsewhere = ip_address::v4(0xc0000202);
+const ip_address other_edge = ip_address::v4(0xc0000202);
 const five_tuple http = parse_five_tuple("tcp 10.1.0.7:51514 > 203.0.113.9:80").value();
 
 path_hop local(port_id in_arm, port_id out_arm) {
   return {true, in_arm, out_arm, {}};
 }
 path_hop remote() {
-  return {false, no_port, no_port, elsewhere};
+  return {false, no_port, no_port, other_edge};
 }
 path_hop rewriting(port_id in_arm, port_id out_arm) {
   return {true, in_arm, out_arm, {}, 9};
 }
 path_hop moved_away(port_id in_arm, port_id out_arm) {
-  return {false, in_arm, out_arm, elsewhere};
+  return {false, in_arm, out_arm, other_edge};
 }
 
 std::shared_ptr<const eid_table> eids(bool source_here, bool destination_here) {
   const auto route = [](const char* prefix, bool here, port_id port) {
-    return eid_route{tenant, parse_prefix(prefix).value(), here ? port : no_port, here ? ip_address{} : elsewhere};
+    return eid_route{tenant, parse_prefix(prefix).value(), here ? port : no_port, here ? ip_address{} : other_edge};
   };
   return eid_table::make({route("10.1.0.0/16", source_here, subscriber_port),
                           route("203.0.113.0/24", destination_here, server_port)})
@@ -131,7 +131,7 @@ TEST_CASE("an edge holds the entries of a flow that it serves, in both direction
   };
   for (const auto& [description, source_here, destination_here, hops, wanted] : rows) {
     INFO(description);
-    const auto made = flow_program::make(tenant, http, {path, hops}, *eids(source_here, destination_here));
+    const auto made = flow_program::make(tenant, http, {path_id, hops}, *eids(source_here, destination_here));
     std::vector<std::string> entries;
     std::ranges::transform(made.entries(), std::back_inserter(entries), to_text);
     CHECK(entries == wanted);
@@ -141,7 +141,7 @@ TEST_CASE("an edge holds the entries of a flow that it serves, in both direction
 }
 
 TEST_CASE("the longest chain fits") {
-  path_program longest{path, {}};
+  path_program longest{path_id, {}};
   for (port_id hop = 0; hop < max_path_hops; ++hop)
     longest.hops.push_back(
         hop % 2 == 0 ? remote() : local(static_cast<port_id>(10 + 2 * hop), static_cast<port_id>(11 + 2 * hop)));
@@ -167,5 +167,5 @@ TEST_CASE("paths that an lcore could not hold are refused") {
   CHECK(is_valid({42, {rewriting(1, 2)}, max_tenant}));
   CHECK_FALSE(is_valid({42, {rewriting(1, 2)}, max_tenant + 1}));
   CHECK_FALSE(is_valid({42, {{true, 1, 2, {}, max_path_vlan + 1}}}));
-  CHECK_FALSE(is_valid({42, {{false, no_port, no_port, elsewhere, 1}}}));
+  CHECK_FALSE(is_valid({42, {{false, no_port, no_port, other_edge, 1}}}));
 }

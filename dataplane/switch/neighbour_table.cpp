@@ -3,16 +3,9 @@
 #include "base/hash.hpp"
 
 namespace glocal::dataplane {
-namespace {
-
-std::uint64_t nanoseconds(std::chrono::nanoseconds duration) noexcept {
-  return static_cast<std::uint64_t>(duration.count());
-}
-
-} // namespace
 
 neighbour_table::neighbour_table(const switch_config& config)
-    : interval_ns_{nanoseconds(config.solicit_interval)}, reachable_ns_{nanoseconds(config.reachable_time)},
+    : interval_ns_{to_ns(config.solicit_interval)}, reachable_ns_{to_ns(config.reachable_time)},
       secret_{config.hash_key != 0 ? config.hash_key : private_hash_seed()}, max_attempts_{config.solicit_attempts},
       max_held_{config.held_packets_per_neighbour}, table_{config.neighbours}, index_{config.neighbours},
       holds_{{.holds = config.held_for_neighbours, .items = config.held_for_neighbours, .timeout_ns = 0}} {}

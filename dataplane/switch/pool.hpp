@@ -45,7 +45,7 @@ public:
     } else if (high_water_ < capacity_)
       index = high_water_++;
     if (index != none)
-      std::construct_at(items_ + index, from...);
+      ::new (items_ + index) T{from...}; // clang 14 makes no aggregate by std::construct_at
     return index;
   }
 

@@ -118,4 +118,9 @@ struct switch_config {
   std::uint64_t hash_key = 0;
 };
 
+/// One of these durations as an lcore counts time.
+constexpr std::uint64_t to_ns(std::chrono::nanoseconds duration) noexcept {
+  return static_cast<std::uint64_t>(duration.count());
+}
+
 } // namespace glocal::dataplane

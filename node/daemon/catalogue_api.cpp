@@ -17,7 +17,7 @@
 
 namespace glocal::node {
 
-using json = nlohmann::ordered_json;
+using nlohmann::ordered_json;
 using namespace std::chrono_literals;
 
 namespace {
@@ -37,10 +37,10 @@ std::string joined(const std::vector<std::uint32_t>& versions) {
     out += (out.empty() ? "" : ", ") + std::to_string(version);
   return out;
 }
-std::string name_of(const json& wanted) {
+std::string name_of(const ordered_json& wanted) {
   return text_in(wanted, "kind") + " '" + text_in(wanted, "name") + "'";
 }
-std::string key_of(const json& wanted) {
+std::string key_of(const ordered_json& wanted) {
   const auto kind = text_in(wanted, "kind");
   if (kind != "service" && kind != "class")
     throw api_refusal{400, "there is no kind '" + kind + "'; there are service, class"};
@@ -55,7 +55,8 @@ public:
 
   api_answer list() const {
     const auto now = read();
-    json out{{"mano", now.active_mano}, {"classes", json::array()}, {"services", json::array()}};
+    ordered_json out{
+        {"mano", now.active_mano}, {"classes", ordered_json::array()}, {"services", ordered_json::array()}};
     for (const auto& each : now.classes)
       out["classes"].push_back(described(each, model::keys::vnf_class(each.name), now));
     for (const auto& each : now.services)
@@ -64,7 +65,7 @@ public:
   }
 
   api_answer show(const api_query& query) const {
-    json wanted = json::object();
+    ordered_json wanted = ordered_json::object();
     for (const auto& [name, value] : query)
       wanted[name] = value;
     const auto key = key_of(wanted);
@@ -76,7 +77,7 @@ public:
     if (bytes.empty() || (now.row(key) == nullptr && !wanted.contains("version")))
       throw api_refusal{404, "there is no " + name_of(wanted) +
                                  (wanted.contains("version") ? " in version " + std::to_string(version) : "")};
-    json out{{"version", version}, {"versions", now.versions(key)}};
+    ordered_json out{{"version", version}, {"versions", now.versions(key)}};
     if (const auto service =
             key.starts_with(model::keys::all_services) ? model::decode<model::service>(bytes) : std::nullopt)
       out.update({{"descriptor", to_json(*service)}, {"yaml", to_yaml(*service)}});
@@ -137,7 +138,8 @@ private:
     auto changes = changes_of(text, file, config_, now);
     if (changes)
       return dry_run ? answer(*changes, false, now) : write(std::move(*changes), now);
-    json out{{"error", file + " is not sound; nothing was changed"}, {"code", "invalid"}, {"errors", json::array()}};
+    ordered_json out{
+        {"error", file + " is not sound; nothing was changed"}, {"code", "invalid"}, {"errors", ordered_json::array()}};
     for (const auto& wrong : changes.error())
       out["errors"].push_back({{"file", wrong.file},
                                {"line", wrong.line},
@@ -164,7 +166,7 @@ private:
   }
 
   static api_answer answer(const std::vector<descriptor_change>& changes, bool applied, const catalogue& now) {
-    json out{{"applied", applied}, {"mano", now.active_mano}, {"changes", json::array()}};
+    ordered_json out{{"applied", applied}, {"mano", now.active_mano}, {"changes", ordered_json::array()}};
     for (const auto& change : changes)
       out["changes"].push_back(
           {{"name", change.name}, {"from", change.from}, {"to", change.to}, {"difference", change.difference}});
@@ -172,7 +174,7 @@ private:
   }
 
   template <class T>
-  static json described(const T& what, const std::string& key, const catalogue& now) {
+  static ordered_json described(const T& what, const std::string& key, const catalogue& now) {
     auto out = to_json(what);
     out["version"] = now.last_version(key);
     out["versions"] = now.versions(key);

@@ -17,13 +17,13 @@
 
 namespace glocal::node {
 
-using json = nlohmann::ordered_json;
+using nlohmann::ordered_json;
 using namespace std::chrono_literals;
 using model::instance_phase;
 
 namespace {
 
-constexpr auto write_time = 5s;
+constexpr auto instance_write_time = 5s;
 
 /// Whether it is made of something else than its class is now.
 bool is_outdated(const model::vnf_instance& instance, const model::vnf_class* of) {
@@ -82,17 +82,17 @@ public:
     for (const auto& entry : store_.read_table(store::table::status))
       if (auto status = model::decode<model::instance_status>(entry.value))
         seen.insert_or_assign(status->instance, std::move(*status));
-    json out{{"mano", now.active_mano}, {"instances", json::array()}};
+    ordered_json out{{"mano", now.active_mano}, {"instances", ordered_json::array()}};
     for (const auto& each : now.instances) {
-      json row{{"name", each.name},
-               {"class", each.vnf_class},
-               {"node", each.node},
-               {"phase", to_string(each.phase)},
-               {"moves_to", each.next_node},
-               {"leaves", each.former_nodes},
-               {"made_for_scale", each.is_scaled},
-               {"outdated", is_outdated(each, class_of(each, now))},
-               {"namespace", vnf_namespace(each.name, each.generation)}};
+      ordered_json row{{"name", each.name},
+                       {"class", each.vnf_class},
+                       {"node", each.node},
+                       {"phase", to_string(each.phase)},
+                       {"moves_to", each.next_node},
+                       {"leaves", each.former_nodes},
+                       {"made_for_scale", each.is_scaled},
+                       {"outdated", is_outdated(each, class_of(each, now))},
+                       {"namespace", vnf_namespace(each.name, each.generation)}};
       if (const auto status = seen.find(each.name); status != seen.end())
         row.update({{"healthy", status->second.healthy},
                     {"flows", status->second.flows},
@@ -104,7 +104,7 @@ public:
   }
 
   api_answer links() const {
-    json out{{"links", json::array()}};
+    ordered_json out{{"links", ordered_json::array()}};
     for (const auto& entry : store_.read_table(store::table::links))
       if (const auto link = model::decode<model::link_state>(entry.value))
         out["links"].push_back(
@@ -164,7 +164,7 @@ private:
     return class_named(instance.vnf_class, now);
   }
   static api_answer answer(const model::vnf_instance& row, const catalogue& now) {
-    const json out{{"instance", row.name}, {"phase", to_string(row.phase)}, {"mano", now.active_mano}};
+    const ordered_json out{{"instance", row.name}, {"phase", to_string(row.phase)}, {"mano", now.active_mano}};
     return {200, out.dump()};
   }
 
@@ -172,7 +172,7 @@ private:
     return {store_.read_table(store::table::catalogue), store_.read_table(store::table::instances)};
   }
   store::op_result execute(store::operation operation) const {
-    auto done = store_.execute({std::move(operation)}, write_time);
+    auto done = store_.execute({std::move(operation)}, instance_write_time);
     if (!done)
       throw api_refusal{503, "the store does not answer: " + std::string{store::name(done.error())}, "unavailable"};
     return std::move(done->front());
@@ -191,12 +191,12 @@ void add_instance_api(api_handlers& to, caf::actor_system& system, runtime::tran
   to.get_call["links"] = [editor](const api_call&) { return editor->links(); };
   to.post_call["vnf/start"] = [editor](const api_call& call) { return editor->start(call.body); };
   to.post_call["vnf/drain"] = [editor](const api_call& call) {
-    return editor->order(call.body, [](auto& row, const auto* of, const json& wanted, const auto&) {
+    return editor->order(call.body, [](auto& row, const auto* of, const ordered_json& wanted, const auto&) {
       drain(row, of, flag_in(wanted, "undo"));
     });
   };
   to.post_call["vnf/move"] = [editor](const api_call& call) {
-    return editor->order(call.body, [&editor](auto& row, const auto* of, const json& wanted, const auto& now) {
+    return editor->order(call.body, [&editor](auto& row, const auto* of, const ordered_json& wanted, const auto& now) {
       const auto& edge = edge_named(editor->config(), text_in(wanted, "to"));
       move(row, of, edge.name);
       if (of != nullptr)
@@ -204,8 +204,9 @@ void add_instance_api(api_handlers& to, caf::actor_system& system, runtime::tran
     });
   };
   to.post_call["vnf/end"] = [editor](const api_call& call) {
-    return editor->order(call.body,
-                         [](auto& row, const auto*, const json&, const auto&) { row.phase = instance_phase::ending; });
+    return editor->order(call.body, [](auto& row, const auto*, const ordered_json&, const auto&) {
+      row.phase = instance_phase::ending;
+    });
   };
 }
 

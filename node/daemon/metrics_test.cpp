@@ -103,13 +103,13 @@ std::set<std::string> families(const std::string& text) {
   return out;
 }
 
-struct scratch {
+struct socket_directory {
   fs::path path;
-  scratch() {
+  socket_directory() {
     std::string name = "/tmp/metrics_test.XXXXXX";
     path = ::mkdtemp(name.data());
   }
-  ~scratch() { fs::remove_all(path); }
+  ~socket_directory() { fs::remove_all(path); }
 };
 
 } // namespace
@@ -232,7 +232,7 @@ TEST_CASE("kinds of messages have names, unknown ones a number") {
 }
 
 TEST_CASE("the API answers GET, POST and text, and refuses with a reason") {
-  const scratch directory;
+  const socket_directory directory;
   const auto socket = directory.path / "n.sock";
   api_handlers handlers;
   handlers.get["thing"] = [] { return json{{"value", "\xff"}}; }; // from a peer: no valid UTF-8

@@ -43,7 +43,7 @@ bool flag_of(const json& body, const char* key) {
   return found->get<bool>();
 }
 
-std::uint64_t number_of(const json& body, const char* key, std::uint64_t most, std::uint64_t absent) {
+std::uint64_t bounded_number(const json& body, const char* key, std::uint64_t most, std::uint64_t absent) {
   const auto found = body.find(key);
   if (found == body.end() || found->is_null())
     return absent;
@@ -92,13 +92,13 @@ json session_json(const actors::trace_book::session& session) {
 }
 
 json read_json(const packet_trace_sources& sources, const json& body) {
-  const auto id = number_of(body, "session", std::numeric_limits<std::uint64_t>::max(), 0);
+  const auto id = bounded_number(body, "session", std::numeric_limits<std::uint64_t>::max(), 0);
   if (id != 0)
     sources.book->note_reader(id, now_ns(std::chrono::steady_clock{}));
   // Before the steps, so that who sees the end has seen all steps before it.
   const auto session = sources.book->last_session();
-  const auto after = number_of(body, "after", std::numeric_limits<std::uint64_t>::max(), sources.book->end());
-  const auto page = sources.book->read(after, number_of(body, "most", most_steps, most_steps));
+  const auto after = bounded_number(body, "after", std::numeric_limits<std::uint64_t>::max(), sources.book->end());
+  const auto page = sources.book->read(after, bounded_number(body, "most", most_steps, most_steps));
   json steps = json::array();
   for (const auto& step : page.entries)
     steps.push_back(step_json(step, sources.config));
@@ -129,10 +129,10 @@ actors::begin_trace parse_begin_trace(const json& body) {
   out.filter.match = *match;
   out.filter.both_directions = flag_of(body, "both_directions");
   if (body.contains("tenant"))
-    out.filter.tenant = static_cast<std::uint32_t>(number_of(body, "tenant", 0xff'ffff, 0));
+    out.filter.tenant = static_cast<std::uint32_t>(bounded_number(body, "tenant", 0xff'ffff, 0));
   out.port = text_of(body, "port");
-  out.packets = static_cast<std::uint32_t>(number_of(body, "count", dataplane::trace_session::max_packets, 10));
-  out.duration = std::chrono::seconds{number_of(body, "seconds", 600, 30)};
+  out.packets = static_cast<std::uint32_t>(bounded_number(body, "count", dataplane::trace_session::max_packets, 10));
+  out.duration = std::chrono::seconds{bounded_number(body, "seconds", 600, 30)};
   out.drops_only = flag_of(body, "drops");
   out.anywhere = flag_of(body, "anywhere");
   out.replace = flag_of(body, "replace");
@@ -145,10 +145,10 @@ actors::foretell_packet parse_foretell_packet(const json& body) {
   if (!tuple)
     throw api_refusal{400, "'packet' is to be as in 'tcp 10.1.0.7:51514 > 203.0.113.9:80'"};
   out.fields.tuple = *tuple;
-  out.fields.vlan = static_cast<std::uint16_t>(number_of(body, "vlan", 4094, 0));
-  out.fields.dscp = static_cast<std::uint8_t>(number_of(body, "dscp", 63, 0));
-  out.fields.ttl = static_cast<std::uint8_t>(number_of(body, "ttl", 255, 64));
-  out.fields.tcp_flags = static_cast<std::uint8_t>(number_of(body, "tcp_flags", 0x3f, dataplane::tcp_flag::syn));
+  out.fields.vlan = static_cast<std::uint16_t>(bounded_number(body, "vlan", 4094, 0));
+  out.fields.dscp = static_cast<std::uint8_t>(bounded_number(body, "dscp", 63, 0));
+  out.fields.ttl = static_cast<std::uint8_t>(bounded_number(body, "ttl", 255, 64));
+  out.fields.tcp_flags = static_cast<std::uint8_t>(bounded_number(body, "tcp_flags", 0x3f, dataplane::tcp_flag::syn));
   out.port = text_of(body, "port");
   return out;
 }
@@ -169,7 +169,7 @@ void add_packet_trace(api_handlers& to, caf::actor_system& system, packet_trace_
   });
   add("trace/read", [sources](const json& body) { return read_json(*sources, body); });
   add("trace/stop", [sources](const json& body) {
-    const auto id = number_of(body, "session", std::numeric_limits<std::uint64_t>::max(), 0);
+    const auto id = bounded_number(body, "session", std::numeric_limits<std::uint64_t>::max(), 0);
     if (const auto agent = sources->directory->find(actors::edge_names::switch_agent(sources->self.name)))
       caf::anon_send(agent, actors::end_trace{id});
     return json{{"node", sources->self.name}, {"edge", true}};

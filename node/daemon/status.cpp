@@ -51,8 +51,6 @@ std::vector<const actor_record*> of_kind(const std::vector<actor_record>& record
 
 namespace {
 
-constexpr double ns_per_us = 1e3;
-
 constexpr std::string_view hidden = "(not shown)";
 
 /// An actor's state in a word, or the beginning of its own words; empty when it has none.

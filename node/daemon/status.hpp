@@ -24,6 +24,9 @@
 
 namespace glocal::node {
 
+/// Actors count times in nanoseconds; the API gives microseconds.
+inline constexpr double ns_per_us = 1e3;
+
 /// A port of the edge, for naming its counters.
 struct named_port {
   dataplane::port_id id = dataplane::no_port;

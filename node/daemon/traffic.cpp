@@ -10,7 +10,6 @@ namespace {
 
 /// Of each edge; the command line shows fewer.
 constexpr std::size_t most_talkers = 100;
-constexpr double ns_per_us = 1e3;
 
 } // namespace
 

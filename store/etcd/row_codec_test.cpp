@@ -11,7 +11,7 @@ using namespace glocal::store::etcd;
 namespace {
 
 const row_space lab{"lab"};
-const std::string header = R"("header":{"cluster_id":"14841639068965178418","revision":"9"})";
+const std::string answer_header = R"("header":{"cluster_id":"14841639068965178418","revision":"9"})";
 
 std::string coded(table of, const std::string& key) {
   return to_base64(lab.prefix_of(of) + key);
@@ -20,7 +20,7 @@ std::string row(table of, const std::string& key, const std::string& version = "
   return R"({"key":")" + coded(of, key) + R"(","mod_revision":")" + version + R"(","value":"dg==")" + more + "}";
 }
 std::optional<std::vector<op_result>> results(const batch& operations, const std::string& responses) {
-  auto out = decode_txn("{" + header + R"(,"succeeded":true,"responses":[)" + responses + "]}", lab, operations);
+  auto out = decode_txn("{" + answer_header + R"(,"succeeded":true,"responses":[)" + responses + "]}", lab, operations);
   return out ? std::optional{std::move(out->value)} : std::nullopt;
 }
 
@@ -82,7 +82,7 @@ TEST_CASE("answers that are not to what was asked give nothing") {
 TEST_CASE("a range's rows are of the table and prefix, in order, and no more than were asked for") {
   const range_of_rows what{table::paths, "a", "a1", 2, 0};
   const auto read = [&](const std::string& rows) {
-    return decode_range("{" + header + R"(,"more":true,"kvs":[)" + rows + "]}", lab, what);
+    return decode_range("{" + answer_header + R"(,"more":true,"kvs":[)" + rows + "]}", lab, what);
   };
   const auto a2 = row(table::paths, "a2"), a3 = row(table::paths, "a3");
   const auto found = read(a2 + "," + a3);
@@ -95,7 +95,7 @@ TEST_CASE("a range's rows are of the table and prefix, in order, and no more tha
   CHECK_FALSE(read(row(table::paths, "a1"))); // not after the last one
   CHECK_FALSE(read(row(table::paths, "b")));
   CHECK_FALSE(read(a2 + "," + a3 + "," + row(table::paths, "a4")));
-  CHECK_FALSE(decode_range("{" + header + R"(,"more":true})", lab, what));
+  CHECK_FALSE(decode_range("{" + answer_header + R"(,"more":true})", lab, what));
 }
 
 TEST_CASE("prefixes end where the next begins, whatever their bytes") {
@@ -112,9 +112,10 @@ TEST_CASE("prefixes end where the next begins, whatever their bytes") {
 }
 
 TEST_CASE("changes are read, and those of other keys are none of a watch's") {
-  const auto heard = decode_changes(R"({"result":{)" + header + R"(,"watch_id":"5","fragment":true,"events":[{"kv":)" +
-                                    row(table::paths, "a") + R"(},{"type":"DELETE","kv":{"key":")" +
-                                    coded(table::paths, "b") + R"(","mod_revision":"8"}}]}})");
+  const auto heard =
+      decode_changes(R"({"result":{)" + answer_header + R"(,"watch_id":"5","fragment":true,"events":[{"kv":)" +
+                     row(table::paths, "a") + R"(},{"type":"DELETE","kv":{"key":")" + coded(table::paths, "b") +
+                     R"(","mod_revision":"8"}}]}})");
   REQUIRE(heard);
   auto what = heard->value;
   CHECK(what.id == 5);
@@ -132,15 +133,15 @@ TEST_CASE("changes are read, and those of other keys are none of a watch's") {
   CHECK(erase->what == watch_event::kind::erase);
   CHECK(erase->at == 8);
   CHECK_FALSE(decode_changes(R"({"error":{"grpc_code":14}})"));
-  CHECK_FALSE(decode_changes(R"({"result":{)" + header + R"(,"events":[{}]}})"));
+  CHECK_FALSE(decode_changes(R"({"result":{)" + answer_header + R"(,"events":[{}]}})"));
 }
 
 TEST_CASE("a lease that is gone has no time left") {
   const auto left = [](const std::string& more) {
-    return decode_keepalive(R"({"result":{)" + header + R"(,"ID":"-77")" + more + "}}", -77);
+    return decode_keepalive(R"({"result":{)" + answer_header + R"(,"ID":"-77")" + more + "}}", -77);
   };
   CHECK(left(R"(,"TTL":"5")")->value == 5);
   CHECK(left("")->value == 0);
   CHECK(left(R"(,"TTL":"-1")")->value == 0);
-  CHECK_FALSE(decode_keepalive(R"({"result":{)" + header + R"(,"ID":"78"}})", -77));
+  CHECK_FALSE(decode_keepalive(R"({"result":{)" + answer_header + R"(,"ID":"78"}})", -77));
 }

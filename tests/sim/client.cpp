@@ -13,7 +13,6 @@ constexpr std::chrono::milliseconds lease_ttl{3000};
 /// Two clocks wrong by 5 % each (286 ms of a lease of 3 s), and three jumps of 80 ms (max_tick less a tick) in between,
 /// as many as the faults allow themselves.
 constexpr duration clock_error{std::chrono::milliseconds{510}};
-constexpr std::size_t first_client = 100; // ends of the network: clients are not nodes
 
 value_id value_of(const std::optional<store::entry>& found) {
   return found ? std::stoull(found->value) : 0;

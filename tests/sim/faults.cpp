@@ -3,12 +3,6 @@
 #include <algorithm>
 
 namespace glocal::sim {
-namespace {
-
-/// Networks of clients begin here.
-constexpr std::size_t first_client = 100, last_client = 130;
-
-} // namespace
 
 std::string_view name(fault what) noexcept {
   static constexpr std::string_view names[] = {

@@ -10,6 +10,9 @@
 
 namespace glocal::sim {
 
+/// The ends of the network that are clients, not nodes.
+inline constexpr std::size_t first_client = 100, last_client = 130;
+
 class network {
 public:
   network(scheduler& time, dice& rolls) : time_{time}, rolls_{rolls} {}
