@@ -99,9 +99,10 @@ std::size_t edge_switch::follow_way_hits(std::size_t from, std::size_t count) no
   const auto way = way_;
   const auto now_ns = now_ns_;
   const auto eid_generation = eid_generation_, rules_generation = rules_generation_;
+  auto* flows = &flows_[0];
   const auto *next = way.end, *end = next + alike_from(from, count);
   for (const auto* entry = &entries_[from]; next != end && *entry; ++next, ++entry) {
-    auto& flow = flows_[entry->flow];
+    auto& flow = flows[entry->flow];
     const simple_packet ip{next->data};
     const auto ip_bytes = ip.ip_bytes();
     if (flow.what != flow::kind::by_eid || flow.eid_generation != eid_generation ||
@@ -276,10 +277,11 @@ void edge_switch::take_way(const simple_arrival& in) noexcept {
     return;
   const auto addresses = way_.addresses;
   const bool is_hop = way_.is_hop;
-  _Pragma("GCC unroll 2") for (const auto& frame : going) {
+  _Pragma("GCC unroll 4") for (const auto& frame : going) {
+    auto* data = frame.data;
     if (is_hop)
-      decrement_simple_ttl(frame.data);
-    std::memcpy(frame.data, addresses.data(), addresses.size());
+      decrement_simple_ttl(data);
+    std::memcpy(data, addresses.data(), addresses.size());
   }
   tx_.push(*way_.queue, going, *out_);
 }

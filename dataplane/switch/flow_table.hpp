@@ -265,22 +265,31 @@ private:
 template <std::size_t Most>
 std::size_t flow_table::find_all(const std::array<match_table::prepared, Most>& keys, std::size_t count,
                                  std::array<entry, Most>& out) const noexcept {
-  std::array<std::uint32_t, Most> unsure;
-  std::size_t unsure_count = 0, missing = 0;
-  _Pragma("GCC unroll 2") for (std::size_t i = 0; i < count; ++i) {
-    match_table::result found;
-    unsure[unsure_count] = static_cast<std::uint32_t>(i);
-    const std::uint32_t is_here = entries_.find_at_once(keys[i], found);
-    unsure_count += 1 - is_here;
-    out[i] = entry_of(found);
-    prefetch_line(live_.data() + (found.value & -is_here)); // not that of the other key in the bucket
-  }
-  for (std::size_t k = 0; k < unsure_count; ++k)
-    entries_.send_for_rest(keys[unsure[k]]);
-  for (std::size_t k = 0; k < unsure_count; ++k) {
-    auto& entry = out[unsure[k]];
-    entry = with_flow_on_its_way(entry_of(entries_.find_later(keys[unsure[k]])));
-    missing += entry ? 0 : 1;
+  // A bit for each, not a list: where its next item is written would depend on all comparisons so far, and what is read
+  // after a write may wait until it is known where that goes.
+  static_assert(Most <= 64);
+  std::uint64_t unsure = 0;
+  const auto look_at_all = [&](auto&& with_flow) {
+    _Pragma("GCC unroll 2") for (std::size_t i = 0; i < count; ++i) {
+      match_table::result found;
+      const std::uint32_t is_here = entries_.find_at_once(keys[i], found);
+      unsure |= std::uint64_t{1 - is_here} << i;
+      out[i].flow = found.value;
+      std::memcpy(static_cast<void*>(&out[i].step), &found.note, sizeof found.note);
+      with_flow(found.value & -is_here); // not that of the other key in the bucket
+    }
+  };
+  if (entries_.size() <= cached_entries)
+    look_at_all([](std::uint32_t) {});
+  else
+    look_at_all([flows = live_.data()](std::uint32_t flow) { prefetch_line(flows + flow); });
+  for (auto left = unsure; left != 0; left &= left - 1)
+    entries_.send_for_rest(keys[std::countr_zero(left)]);
+  std::size_t missing = 0;
+  for (; unsure != 0; unsure &= unsure - 1) {
+    const auto i = std::countr_zero(unsure);
+    out[i] = with_flow_on_its_way(entry_of(entries_.find_later(keys[i])));
+    missing += out[i] ? 0 : 1;
   }
   return missing;
 }
