@@ -303,6 +303,28 @@ TEST_CASE("rocksdb_engine has of thousands of changes at once what it has of the
   }
 }
 
+TEST_CASE("rows that came and went by the thousand leave nothing on the disk once its files are merged") {
+  constexpr std::size_t files = 15, rows_of_a_file = 5000; // the last one begins a merge
+  const temporary_directory directory;
+  const auto disk = std::move(*open_rocksdb(directory.path(), {"lab", 4}));
+  for (std::size_t file = 0; file < files; ++file) {
+    slot_write write{1, file + 1, {}};
+    for (auto row = file * rows_of_a_file; row < (file + 1) * rows_of_a_file; ++row) {
+      if (file + 1 < files)
+        write.mutations.emplace_back(put_entry{entry{table::flows, std::to_string(row), "path", write.index, 0}});
+      if (file > 0)
+        write.mutations.emplace_back(erase_entry{table::flows, std::to_string(row - rows_of_a_file)});
+    }
+    REQUIRE(disk->apply({&write, 1}));
+  }
+  auto tables = tables_of(directory.path());
+  while (tables.empty() || tables.size() >= files) // merges tell nobody of their end
+    tables = tables_of(directory.path());
+  REQUIRE(tables.size() == 1);
+  CHECK(tables.front().bytes < rows_of_a_file);
+  CHECK(disk->load(1)->entries.empty());
+}
+
 TEST_CASE("a directory from before there were links and tallies gets them") {
   const temporary_directory directory;
   {

@@ -61,8 +61,6 @@ constexpr int filter_bits_per_key = 10;
 constexpr std::size_t write_buffer_bytes = std::size_t{64} << 20;
 /// So many changes at once go to RocksDB as a file (rocksdb_engine_file.hpp).
 constexpr std::size_t changes_of_a_file = 4096;
-/// Nobody reads while the state fits memory, so files may wait to be merged: half as much is written again.
-constexpr int files_to_merge = 8;
 
 /// RocksDB's complaints, in the node's log. With a file of its own on a disk that is full, it aborts the process (7.8).
 class complaints final : public rocksdb::Logger {
@@ -408,6 +406,23 @@ bool takes_direct_writes(rocksdb::Env& env, const std::filesystem::path& directo
   return does;
 }
 
+/// Levels are sized from the last one up. With fixed sizes each of the first six files that are taken over gets a level
+/// of its own, which no merge reaches while the state is small: lookups ask all of them, and as these may have any key,
+/// the mark of each erased row is kept and merged again and again. Figures: docs/store.md, "Merges".
+///
+/// Universal compaction would merge less still, but RocksDB 7.8 can then get the order of files that it took over wrong
+/// (its pull requests 10776 and 10922).
+void shape_levels(rocksdb::Options& options) {
+  options.level_compaction_dynamic_level_bytes = true;
+  // Nobody reads while the state fits memory, so files may wait to be merged; so many are about as large as the level
+  // that they go to.
+  options.level0_file_num_compaction_trigger = 14;
+  options.max_bytes_for_level_base = std::uint64_t{512} << 20;
+  options.max_bytes_for_level_multiplier = 5;
+  options.level0_slowdown_writes_trigger = 40;
+  options.level0_stop_writes_trigger = 64;
+}
+
 rocksdb::Options make_options(const std::filesystem::path& directory, std::size_t cache_bytes) {
   rocksdb::Options options;
   options.create_if_missing = true;
@@ -416,9 +431,7 @@ rocksdb::Options make_options(const std::filesystem::path& directory, std::size_
   // Statistics dumps are timers; an idle node has none that it does not need.
   options.stats_dump_period_sec = 0;
   options.stats_persist_period_sec = 0;
-  options.level0_file_num_compaction_trigger = files_to_merge;
-  options.level0_slowdown_writes_trigger = 4 * files_to_merge;
-  options.level0_stop_writes_trigger = 8 * files_to_merge;
+  shape_levels(options);
   // The log syncs on the same disk: so few bytes, a little at a time, and past the kernel's cache. A piece of 256 KiB
   // held up a sync for 1.1 ms, one of 64 KiB for 0.35.
   options.compression = rocksdb::kLZ4Compression;

@@ -1,10 +1,11 @@
 #pragma once
-// What is on the disk of an engine, for tests that damage it.
+// What is on the disk of an engine, for tests that look at it or damage it.
 
 #include "store/engine_rows.hpp"
 
 #include <rocksdb/db.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <filesystem>
 #include <memory>
@@ -17,20 +18,26 @@ struct table_file {
   std::uintmax_t bytes = 0;
 };
 
-/// The largest table that an engine counts as its own, as its directory says; none when there is none, or while that
-/// changes. One that is still being written, or was taken over a moment ago, is not read when the node starts again.
-[[nodiscard]] inline table_file largest_table(const std::filesystem::path& directory) {
-  table_file largest;
+/// The tables that an engine counts as its own, as its directory says; none while that changes. One that is still being
+/// written, or was taken over a moment ago, is not read when the node starts again.
+[[nodiscard]] inline std::vector<table_file> tables_of(const std::filesystem::path& directory) {
   rocksdb::DB* raw = nullptr;
   if (!rocksdb::DB::OpenForReadOnly({}, directory.string(), &raw).ok())
-    return largest;
+    return {};
   const std::unique_ptr<rocksdb::DB> tables{raw};
   std::vector<rocksdb::LiveFileMetaData> found;
   tables->GetLiveFilesMetaData(&found);
+  std::vector<table_file> out;
+  out.reserve(found.size());
   for (const auto& file : found)
-    if (file.size > largest.bytes)
-      largest = {file.db_path + file.name, file.size};
-  return largest;
+    out.push_back({file.db_path + file.name, file.size});
+  return out;
+}
+
+/// Of these; an empty one when there is none.
+[[nodiscard]] inline table_file largest_table(const std::filesystem::path& directory) {
+  const auto all = tables_of(directory);
+  return all.empty() ? table_file{} : std::ranges::max(all, {}, &table_file::bytes);
 }
 
 /// Takes from a directory what format 5 has added. REQUIRES: no slot was replaced. @return whether that was done.
