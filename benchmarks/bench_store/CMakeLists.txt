@@ -1,4 +1,4 @@
-add_executable(bench_store bench_store.cpp load.cpp rivals.cpp store_load.cpp upkeep.cpp)
+add_executable(bench_store bare.cpp bench_store.cpp load.cpp rivals.cpp store_load.cpp upkeep.cpp)
 target_link_libraries(bench_store PRIVATE glocal_store_processes glocal_process glocal_child_process PkgConfig::HTTPLIB CLI11::CLI11
                                           nlohmann_json::nlohmann_json glocal_flags)
 target_precompile_headers(bench_store REUSE_FROM glocal_caf_pch)

@@ -1,7 +1,8 @@
 // The store beside etcd and Redis: three store nodes as processes of this machine, each syncing every write, and in the
-// same run three etcds and one Redis that syncs every write.
+// same run three etcds, one Redis that syncs every write, and the same messages and syncs without any store.
 
 #include "base/log.hpp"
+#include "benchmarks/bench_store/bare.hpp"
 #include "benchmarks/bench_store/rivals.hpp"
 #include "benchmarks/bench_store/store_load.hpp"
 #include "benchmarks/bench_store/upkeep.hpp"
@@ -33,7 +34,7 @@ struct arguments {
   std::size_t most_peak_mib = 0;
   bool as_json = false, smoke = false, with_leader = false, each_second = false;
   std::string program;
-  std::vector<std::string> only{"glocal", "etcd", "redis"}, chores = chore_names();
+  std::vector<std::string> only{"glocal", "bare", "etcd", "redis"}, chores = chore_names();
 };
 
 bool wants(const arguments& given, const std::string& name) {
@@ -56,8 +57,8 @@ json row_of(const load_result& result) {
               {"failures", result.failures}});
   for (const auto& [who, time] : result.cpu_us_per_op)
     row["cpu_us_per_op"][who] = time;
-  if (!result.cpu_us_per_op.empty())
-    row["stolen_share"] = result.stolen_share;
+  if (result.stolen_share)
+    row["stolen_share"] = *result.stolen_share;
   return row;
 }
 
@@ -114,8 +115,12 @@ void print_table(const json& rows) {
       std::printf("CPU us per operation:");
       for (const auto& [who, time] : row["cpu_us_per_op"].items())
         std::printf("  %s %.2f", who.c_str(), time.get<double>());
-      std::printf("\nstolen by the host: %.1f %% of the processors' time\n", 100 * row["stolen_share"].get<double>());
+      std::printf("\n");
     }
+  for (const auto& row : rows)
+    if (row.contains("stolen_share"))
+      std::printf("stolen by the host while %s ran: %.1f %% of the processors' time\n",
+                  row["store"].get<std::string>().c_str(), 100 * row["stolen_share"].get<double>());
   for (const auto& row : rows)
     if (row["row"] == "fail-over")
       std::printf("fail-over: the longest any client waited %.0f ms; %llu acknowledged, %llu lost\n",
@@ -160,6 +165,10 @@ void run_upkeep(const arguments& given, json& rows) {
 void run(const arguments& given, json& rows) {
   if (given.upkeep_rows > 0)
     return run_upkeep(given, rows);
+  // First: a disk that discards what a store's files had keeps syncs waiting for a while.
+  std::vector<load_result> others;
+  if (wants(given, "bare"))
+    others.push_back(run_bare(given.plan));
   load_result ours;
   if (wants(given, "glocal")) {
     test::store_processes cluster{{.program = given.program,
@@ -172,14 +181,15 @@ void run(const arguments& given, json& rows) {
     if (given.each_second)
       add_seconds(ours, rows);
   }
-  const std::pair<const char*, load_result (*)(const load_plan&)> others[] = {{"etcd", run_etcd}, {"redis", run_redis}};
-  for (const auto& [name, start] : others)
-    if (wants(given, name)) {
-      const auto other = start(given.plan);
-      rows.push_back(row_of(other));
-      if (other.refused.empty() && ours.ops_per_s > 0)
-        rows.push_back(ratio_of(ours, other));
-    }
+  if (wants(given, "etcd"))
+    others.push_back(run_etcd(given.plan));
+  if (wants(given, "redis"))
+    others.push_back(run_redis(given.plan));
+  for (const auto& other : others) {
+    rows.push_back(row_of(other));
+    if (other.refused.empty() && ours.ops_per_s > 0)
+      rows.push_back(ratio_of(ours, other));
+  }
   if (given.fail_overs == 0)
     return;
   // With a register that outlives any node.
@@ -215,6 +225,7 @@ int main(int argc, char** argv) {
                "each write, under the same load in the same run.\n"
                "Examples:\n  bench_store --op put_if_absent --clients 1024 --seconds 10 --json\n"
                "  bench_store --op get --only glocal\n  bench_store --only none --fail-over 5 --clients 64\n"
+               "  bench_store --clients 64 --only glocal,bare\n"
                "  bench_store --upkeep 4000000 --rate 20000 --chores restart,wipe\n"
                "  bench_store --upkeep 20000000 --memory 256 --rate 5000"};
   arguments given;
@@ -234,7 +245,7 @@ int main(int argc, char** argv) {
       ->capture_default_str()
       ->check(CLI::Range(1, 256));
   app.add_option("--rate", given.plan.rate,
-                 "Operations a second; 0: each client goes on when it has its answer (glocal only)")
+                 "Operations a second; 0: each client goes on when it has its answer (glocal and bare)")
       ->capture_default_str();
   app.add_option("--seconds", given.seconds, "Of each load")->capture_default_str()->check(CLI::Range(0.1, 3600.0));
   app.add_option("--value-bytes", given.plan.value_bytes)->capture_default_str()->check(CLI::Range(1, 65536));
@@ -269,7 +280,9 @@ int main(int argc, char** argv) {
       ->capture_default_str()
       ->check(CLI::Range(3, 9))
       ->needs(upkeep);
-  app.add_option("--only", given.only, "Of glocal, etcd, redis; none for fail-overs alone")->delimiter(',');
+  app.add_option("--only", given.only,
+                 "Of glocal, bare (its messages and syncs without a store), etcd, redis; none for fail-overs alone")
+      ->delimiter(',');
   app.add_option("--glocald", given.program, "The node's program")->capture_default_str();
   app.add_flag("--each-second", given.each_second, "Also the requests of each second of glocal's: when it was slow");
   app.add_flag("--json", given.as_json, "Print JSON instead of a table");

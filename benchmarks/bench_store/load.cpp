@@ -5,6 +5,15 @@
 
 namespace glocal::bench {
 
+void load_result::set_times(const histogram& latency, std::chrono::duration<double> took) {
+  const auto at = [&](double quantile) { return static_cast<double>(latency.quantile(quantile)) / 1e3; };
+  ops_per_s = static_cast<double>(operations) / took.count();
+  p50_us = at(0.5);
+  p99_us = at(0.99);
+  p999_us = at(0.999);
+  max_us = static_cast<double>(latency.max()) / 1e3;
+}
+
 std::string key_of(std::uint64_t n) {
   std::string out(16, '0');
   for (auto at = out.rbegin(); n != 0 && at != out.rend(); n /= 10)

@@ -1,8 +1,11 @@
 #pragma once
 // What all contestants are asked to do, and what came of it.
 
+#include "base/histogram.hpp"
+
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -15,8 +18,10 @@ struct load_plan {
   /// Requests under way at once, each with `batch` operations.
   std::size_t clients = 1024, batch = 1;
   /// Operations a second, begun on time whether or not earlier ones were answered, as long as a client is free; times
-  /// are from when they were due. 0: each client goes on as soon as it has its answer. Of glocal alone.
+  /// are from when they were due. 0: each client goes on as soon as it has its answer. Not of etcd and Redis.
   std::size_t rate = 0;
+  /// So often what has become due is begun.
+  static constexpr std::chrono::milliseconds pace{1};
   std::chrono::milliseconds time{10'000};
   std::size_t value_bytes = 100;
   /// Keys that are put over again and got: few enough to be loaded at once.
@@ -39,10 +44,13 @@ struct load_result {
   std::vector<std::pair<std::string, double>> cpu_us_per_op;
   /// Of glocal alone.
   std::vector<load_second> seconds;
-  /// stolen_time::share, where CPU time is known.
-  double stolen_share = 0;
+  /// stolen_time::share, where it was looked at.
+  std::optional<double> stolen_share;
   /// Why there is no result; empty where there is.
   std::string refused;
+
+  /// The rate of `operations`, and the times of requests. @param latency in nanoseconds.
+  void set_times(const histogram& latency, std::chrono::duration<double> took);
 };
 
 /// Key number `n`, 16 characters that are also the base64 of something: etcd takes it as it is.

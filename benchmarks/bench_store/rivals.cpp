@@ -132,12 +132,7 @@ load_result run_etcd(const load_plan& plan) {
   const std::chrono::duration<double> took = clock::now() - began;
   out.operations = operations;
   out.failures = failures;
-  out.ops_per_s = static_cast<double>(out.operations) / took.count();
-  const auto at = [&](double quantile) { return static_cast<double>(latency->quantile(quantile)) / 1e3; };
-  out.p50_us = at(0.5);
-  out.p99_us = at(0.99);
-  out.p999_us = at(0.999);
-  out.max_us = static_cast<double>(latency->max()) / 1e3;
+  out.set_times(*latency, took);
   return out;
 }
 

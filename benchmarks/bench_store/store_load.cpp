@@ -90,7 +90,7 @@ private:
       begin(client, due_);
     }
     if (!is_over(now))
-      delayed_send(this, 1ms, runtime::tick_atom_v);
+      delayed_send(this, load_plan::pace, runtime::tick_atom_v);
     else if (under_way_ == 0)
       quit();
   }
@@ -248,11 +248,7 @@ load_result result_of(const loader::shared& load) {
   out.name = "glocal";
   out.operations = load.operations;
   out.failures = load.failures;
-  out.ops_per_s = static_cast<double>(out.operations) / took.count();
-  out.p50_us = microseconds(load.latency.quantile(0.5));
-  out.p99_us = microseconds(load.latency.quantile(0.99));
-  out.p999_us = microseconds(load.latency.quantile(0.999));
-  out.max_us = microseconds(load.latency.max());
+  out.set_times(load.latency, took);
   out.seconds = load.seconds;
   return out;
 }
