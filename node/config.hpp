@@ -6,6 +6,7 @@
 // checks nothing again. Immutable after loading, so free to share between threads.
 
 #include "actors/model/model.hpp"
+#include "base/cpu_set.hpp"
 #include "base/expected.hpp"
 #include "base/net.hpp"
 #include "dataplane/wire/flow_projection.hpp"
@@ -113,6 +114,8 @@ struct node_config {
   std::vector<attachment_config> attachments;
   /// Threads of its data plane.
   std::uint32_t lcores = 1;
+  /// Where its threads run, and the programs that it starts; empty: wherever it was started.
+  cpu_set cpus;
   /// What its VNF instances may take; 0 is not bounded. On edges.
   model::vnf_resources resources;
   /// Where its Map-Server listens; empty: at all addresses of its machine.

@@ -131,8 +131,8 @@ private:
 
   void node(const value& v, node_config& out) {
     if (!keys(v, "a node",
-              {"name", "roles", "control", "failure_domain", "underlay", "attachments", "lcores", "resources", "lisp",
-               "api"},
+              {"name", "roles", "control", "failure_domain", "underlay", "attachments", "lcores", "cpu_set",
+               "resources", "lisp", "api"},
               {"name", "roles", "control"}))
       return;
     with(v, "name", [&](auto& e) { name(e, out.name); });
@@ -171,6 +171,7 @@ private:
     with(v, "attachments",
          [&](auto& e) { list(e, "attachments", out.attachments, [&](auto& a, auto& to) { attachment(a, to); }); });
     with(v, "lcores", [&](auto& e) { number(e, "lcores", 1, greatest_lcores, out.lcores); });
+    with(v, "cpu_set", [&](auto& e) { processors(e, out.cpus); });
     with(v, "resources", [&](auto& e) { read_resources(tree_, report_, e, out.resources); });
     with(v, "lisp", [&](auto& e) {
       if (keys(e, "a node's Map-Server", {"listen"}, {"listen"}))
@@ -185,6 +186,16 @@ private:
       with(e, "listen", [&](auto& s) { listen_endpoint(s, api.listen); });
       with(e, "token_file", [&](auto& s) { file_path(s, "token_file", api.token_file); });
     });
+  }
+
+  void processors(const value& v, cpu_set& out) {
+    const auto advice = "write numbers below " + std::to_string(max_cpus) + " and ranges of them: \"0-3,8\"";
+    if (!scalar(v, "cpu_set", advice))
+      return;
+    if (auto read = parse_cpu_list(v.text))
+      out = std::move(*read);
+    else
+      report_.error(v, quoted(v.text) + " is no list of processors", advice);
   }
 
   void underlay_port_of(const value& v, underlay_port& out) {

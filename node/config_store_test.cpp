@@ -57,6 +57,16 @@ TEST_CASE("a store has three copies as far as there are nodes, and its register 
   CHECK(load(with_store("{register: embedded}")).store.where == store_register::embedded);
 }
 
+TEST_CASE("a node may say which processors it runs on") {
+  const auto with_cpus = [](const std::string& list) { return with_store("{}", 1, "7400, cpu_set: " + list); };
+  CHECK(load(with_cpus("3")).nodes.back().cpus == cpu_set{3});
+  CHECK(load(with_cpus("\"0-1,8\"")).nodes.back().cpus == cpu_set{0, 1, 8});
+  CHECK(load(with_cpus("3")).nodes.front().cpus.empty());
+  CHECK_THAT(store_errors_of(with_cpus("3-1")),
+             Catch::StartsWith("lab.yaml:11:") && Catch::Contains("'3-1' is no list of processors"));
+  CHECK_THAT(store_errors_of(with_cpus("[0, 1]")), Catch::Contains("\"0-3,8\""));
+}
+
 TEST_CASE("a local etcd has a member at each of the first three store nodes, or one") {
   using urls = std::vector<std::string>;
   const auto lab = load(with_store("{register: {etcd: local}}", 5));

@@ -1,5 +1,6 @@
 #include "node/process_heap.hpp"
 
+#include "base/cpu_set.hpp"
 #include "base/memory.hpp"
 
 #include <algorithm>
@@ -7,7 +8,6 @@
 #include <filesystem>
 #include <string>
 #include <system_error>
-#include <thread>
 #include <vector>
 
 #include <malloc.h>
@@ -31,7 +31,7 @@ void use_large_heaps(char** argv) {
     const auto self = std::filesystem::read_symlink("/proc/self/exe", failed);
     if (failed || std::getenv(tunables) != nullptr)
       return;
-    const auto heaps = std::max(1u, std::thread::hardware_concurrency() / 2);
+    const auto heaps = std::max<std::size_t>(1, usable_cpus().size() / 2);
     // Actors free thousands of small pieces that another one allocated, a batch of operations at a time. With 7 of a
     // size for each thread, as by default, nearly all went through the heap and its lock: a fifth of the reads a
     // second. Without fast bins, pieces are joined as they are freed, not all at once while others wait for the heap.

@@ -3,6 +3,7 @@
 //
 // Threading: constructed and stopped by one thread (main or a test).
 
+#include "base/cpu_set.hpp"
 #include "runtime/observatory.hpp"
 
 #include <caf/actor.hpp>
@@ -13,7 +14,6 @@
 #include <cstddef>
 #include <memory>
 #include <string>
-#include <thread>
 
 namespace glocal::runtime {
 
@@ -23,7 +23,7 @@ struct system_options {
   /// Actors are cooperative and short; what blocks is a detached actor and has its own thread, as disks and lcores
   /// have. Who has no job waits at the sockets (run_queue.hpp). On two processors a second worker would only be woken,
   /// which takes 10 us, to do what the first one is about to: with one an edge sets up a sixth more flows.
-  std::size_t worker_threads = std::thread::hardware_concurrency() > 2 ? 2 : 1;
+  std::size_t worker_threads = usable_cpus().size() > 2 ? 2 : 1;
   /// Messages an actor handles before the next one has its turn. Unlimited would let an actor that sends to itself
   /// starve all others of its worker.
   std::size_t max_throughput = 100;

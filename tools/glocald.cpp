@@ -1,5 +1,6 @@
 // glocald: one node of a cluster. Roles, ports and peers come from the cluster file.
 
+#include "base/cpu_set.hpp"
 #include "base/log.hpp"
 #include "base/memory.hpp"
 #include "dataplane/dpdk/socket_closer.hpp"
@@ -52,6 +53,15 @@ struct arguments {
   /// The file that this program was started from, and its arguments.
   std::vector<std::string> command;
 };
+
+/// False when this machine does not give it those of the cluster file. REQUIRES: there is no other thread.
+bool take_processors(const glocal::node::node_config& node) {
+  if (node.cpus.empty() || glocal::run_on(node.cpus))
+    return true;
+  std::fprintf(stderr, "glocald: cpu_set of node '%s' is %s, and it has the processors %s here; write some of those\n",
+               node.name.c_str(), glocal::cpu_list(node.cpus).c_str(), glocal::cpu_list(glocal::usable_cpus()).c_str());
+  return false;
+}
 
 /// Of a store node, as the cluster file says; false when there is not so much left. Else the kernel would end somebody.
 bool reserve_memory(const glocal::node::cluster_config& config, const std::string& node) {
@@ -122,6 +132,9 @@ int run_node(const arguments& given) {
     std::fprintf(stderr, "glocald: %s has no node '%s'\n", given.config.c_str(), given.node.c_str());
     return usage;
   }
+  const auto first_cpus = glocal::usable_cpus();
+  if (!take_processors(*config->find_node(given.node))) // also of a check, which an upgrade relies on
+    return host_unfit;
   if (given.only_checks)
     return done;
 
@@ -154,6 +167,7 @@ int run_node(const arguments& given) {
     spdlog::info("upgrading to {}", given.command.front());
     (*daemon)->leave_instances();
     daemon->reset();
+    (void)glocal::run_on(first_cpus); // the cluster file may have no cpu_set any more
     become_successor(given);
     return failed;
   }

@@ -29,7 +29,7 @@ struct arguments {
   double seconds = 4, central_rtt_ms = 20, rate = 0;
   std::size_t flows = 2'000'000, window = 4096, slots = 64, reserve_mib = 1024;
   int classes = edge_plan{}.classes, instances = edge_plan{}.instances;
-  bool as_json = false;
+  bool as_json = false, pinned = false;
   std::string program;
 };
 
@@ -129,6 +129,7 @@ int main(int argc, char** argv) {
       ->capture_default_str()
       ->check(CLI::Range(0, 1 << 20));
   app.add_option("--glocald", given.program, "The store nodes' program")->capture_default_str();
+  app.add_flag("--pin", given.pinned, "Deal the processors out to the edge and the three store nodes (cpu_set)");
   app.add_flag("--json", given.as_json, "Print JSON instead of text");
   CLI11_PARSE(app, argc, argv);
   glocal::start_logging("bench_flow_setup", "warn");
@@ -144,8 +145,11 @@ int main(int argc, char** argv) {
         continue;
       // The null store still needs one that has the catalogue.
       const std::size_t nodes = each.plan.store == store_kind::null ? 1 : 3;
-      test::store_processes cluster{
-          {.program = given.program, .nodes = nodes, .slots = given.slots, .reserve_mib = given.reserve_mib}};
+      test::store_processes cluster{{.program = given.program,
+                                     .nodes = nodes,
+                                     .slots = given.slots,
+                                     .reserve_mib = given.reserve_mib,
+                                     .pinned = given.pinned && each.plan.store != store_kind::null}};
       cluster.await_whole(60s);
       all.push_back(measure(cluster, each, given));
     }
@@ -154,6 +158,6 @@ int main(int argc, char** argv) {
     return 1;
   }
   if (given.as_json)
-    std::cout << json{{"window", given.window}, {"rows", all}}.dump(2) << '\n';
+    std::cout << json{{"window", given.window}, {"pinned", given.pinned}, {"rows", all}}.dump(2) << '\n';
   return 0;
 }

@@ -152,8 +152,9 @@ private:
       to_do.cpu_seconds = thread_cpu_seconds();
       sink_.set_up = 0;
       sink_.times = std::make_unique<histogram>();
-      meet_router(now);
     }
+    if (now >= router_due_ns_)
+      meet_router(now);
     const auto spent = static_cast<double>(now - to_do.begun_ns) / 1e9;
     const bool is_over = to_do.offered >= load.flows || spent >= load.time.count();
     if (is_over) {
@@ -213,8 +214,10 @@ private:
     std::exchange(load_, nullptr)->done.set_value(out);
   }
 
-  /// The next hop of all flows says where it is: its question is answered, and not counted.
+  /// The next hop of all flows says where it is: its question is answered, and not counted. Each second, as it answers
+  /// none of the switch's, and would be forgotten in a long run.
   void meet_router(std::uint64_t now) noexcept {
+    router_due_ns_ = now + 1'000'000'000;
     const auto question = testing::arp_request(testing::host_mac, "192.0.1.254", "192.0.1.1");
     auto frame = sink_.take(0);
     (void)frame.set_length(question.size());
@@ -234,7 +237,7 @@ private:
   buffers sink_;
   edge_switch edge_;
   const bytes first_packet_;
-  std::uint64_t next_flow_ = 0;
+  std::uint64_t next_flow_ = 0, router_due_ns_ = 0;
   request* load_ = nullptr;
   std::atomic<request*> wanted_{nullptr};
   std::atomic<bool> stopping_{false};

@@ -6,7 +6,7 @@ add_dependencies(bench_store glocald)
 
 add_test(NAME bench_store_smoke
          COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/benchmarks/prints_json.py
-                 $<TARGET_FILE:bench_store> --smoke --clients 8 --fail-over 1 --json)
+                 $<TARGET_FILE:bench_store> --smoke --pin --clients 8 --fail-over 1 --json)
 set_tests_properties(bench_store_smoke PROPERTIES LABELS bench TIMEOUT 120)
 
 # Each chore has to end, with all rows there. A slot is larger than a connection's window, and than the log that is kept.

@@ -32,7 +32,7 @@ struct arguments {
   double seconds = 10;
   std::size_t fail_overs = 0, upkeep_rows = 0, nodes = 3, slots = 64, reserve_mib = 1024, memory_mib = 0;
   std::size_t most_peak_mib = 0;
-  bool as_json = false, smoke = false, with_leader = false, each_second = false;
+  bool as_json = false, smoke = false, with_leader = false, each_second = false, pinned = false;
   std::string program;
   std::vector<std::string> only{"glocal", "bare", "etcd", "redis"}, chores = chore_names();
 };
@@ -136,7 +136,8 @@ void run_upkeep(const arguments& given, json& rows) {
                                  .slots = given.slots,
                                  .etcd = etcd.endpoints(),
                                  .memory_mib = given.memory_mib,
-                                 .reserve_mib = given.reserve_mib}};
+                                 .reserve_mib = given.reserve_mib,
+                                 .pinned = given.pinned}};
   cluster.await_whole(60s);
   auto load = given.plan;
   load.op = operation::put; // the state keeps its size
@@ -174,7 +175,8 @@ void run(const arguments& given, json& rows) {
     test::store_processes cluster{{.program = given.program,
                                    .slots = given.slots,
                                    .memory_mib = given.memory_mib,
-                                   .reserve_mib = given.reserve_mib}};
+                                   .reserve_mib = given.reserve_mib,
+                                   .pinned = given.pinned}};
     cluster.await_whole(60s);
     ours = run_store(cluster, given.plan);
     rows.push_back(row_of(ours));
@@ -198,7 +200,8 @@ void run(const arguments& given, json& rows) {
                                  .slots = given.slots,
                                  .etcd = etcd.endpoints(),
                                  .memory_mib = given.memory_mib,
-                                 .reserve_mib = given.reserve_mib}};
+                                 .reserve_mib = given.reserve_mib,
+                                 .pinned = given.pinned}};
   cluster.await_whole(60s);
   for (std::size_t i = 0; i < given.fail_overs; ++i) {
     auto plan = given.plan;
@@ -284,6 +287,7 @@ int main(int argc, char** argv) {
                  "Of glocal, bare (its messages and syncs without a store), etcd, redis; none for fail-overs alone")
       ->delimiter(',');
   app.add_option("--glocald", given.program, "The node's program")->capture_default_str();
+  app.add_flag("--pin", given.pinned, "Deal the processors out to glocal's client and nodes (cpu_set)");
   app.add_flag("--each-second", given.each_second, "Also the requests of each second of glocal's: when it was slow");
   app.add_flag("--json", given.as_json, "Print JSON instead of a table");
   app.add_flag("--smoke", given.smoke, "Little of everything: only to see that it runs");
@@ -306,7 +310,12 @@ int main(int argc, char** argv) {
     return 1;
   }
   if (given.as_json)
-    std::cout << json{{"clients", given.plan.clients}, {"batch", given.plan.batch}, {"rows", rows}}.dump(2) << '\n';
+    std::cout << json{{"clients", given.plan.clients},
+                      {"batch", given.plan.batch},
+                      {"pinned", given.pinned},
+                      {"rows", rows}}
+                     .dump(2)
+              << '\n';
   else if (given.upkeep_rows == 0)
     print_table(rows);
   return 0;

@@ -18,5 +18,5 @@ glocal_cli_test(lisp_decode_test cli lisp_decode_test.py)
 glocal_cli_test(lisp_tshark_test cli lisp_tshark_test.py)
 glocal_cli_test(lisp_query_test netns lisp_query_test.py)
 
-add_test(NAME cli_data_directory COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/data_directory_test.py $<TARGET_FILE:glocald>)
-set_tests_properties(cli_data_directory PROPERTIES LABELS system TIMEOUT 200)
+add_test(NAME cli_lone_node COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/lone_node_test.py $<TARGET_FILE:glocald>)
+set_tests_properties(cli_lone_node PROPERTIES LABELS system TIMEOUT 200)

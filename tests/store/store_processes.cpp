@@ -49,10 +49,14 @@ store_processes::store_processes(store_processes_options options)
     write_config(i);
     start(i);
   }
+  if (options_.pinned)
+    (void)run_on(share_of(0));
   start_client();
 }
 
 store_processes::~store_processes() {
+  if (options_.pinned)
+    (void)run_on(all_cpus_);
   for (auto* actor : {&client_, &transport_.router})
     if (*actor) {
       (void)runtime::stop_and_wait(*system_, *actor, 10s);
@@ -71,6 +75,12 @@ std::filesystem::path store_processes::config_of(std::size_t node) const {
 
 /// A cluster file wants an edge and a MANO too; nobody starts them. With relays, where another node is depends on who
 /// asks.
+cpu_set store_processes::share_of(std::size_t process) const {
+  const auto first_of = [&](std::size_t each) { return static_cast<int>(each * all_cpus_.size() / (size() + 1)); };
+  const auto first = first_of(process), end = std::max(first + 1, first_of(process + 1));
+  return {std::next(all_cpus_.begin(), first), std::next(all_cpus_.begin(), end)};
+}
+
 void store_processes::write_config(std::size_t reader) {
   std::ofstream file{config_of(reader)};
   file << "cluster: " << cluster_name << "\nmanagement: 127.0.0.0/8\nunderlay: {routers: [r]}\n"
@@ -91,6 +101,8 @@ void store_processes::write_config(std::size_t reader) {
       file << address(i) << ':' << relays_->add({reader, i}, address(i), ports_[i].number());
     else
       file << address(i) << ':' << ports_[i].number();
+    if (options_.pinned)
+      file << "\", cpu_set: \"" << cpu_list(share_of(i + 1));
     file << "\"}\n";
   }
   file << "  - name: " << client_name << "\n    roles: [edge, mano]\n    control: \"" << address(size()) << ':'

@@ -4,6 +4,7 @@
 //
 // Threading: one thread.
 
+#include "base/cpu_set.hpp"
 #include "runtime/system.hpp"
 #include "runtime/transport.hpp"
 #include "store/hash_ring.hpp"
@@ -38,6 +39,8 @@ struct store_processes_options {
   std::size_t reserve_mib = 0;
   /// The library that makes disks fail (failing_disk.cpp); empty: they do not.
   std::string failing_disk{};
+  /// The processors are dealt out to this thread, with those that it starts, and the nodes.
+  bool pinned = false;
 };
 
 class store_processes {
@@ -115,12 +118,15 @@ private:
                                    const std::string& kind = "store node") const;
   [[nodiscard]] std::filesystem::path config_of(std::size_t node) const;
   [[nodiscard]] std::filesystem::path fault_of(std::size_t node) const;
+  /// @param process 0 for this one, then the nodes.
+  [[nodiscard]] cpu_set share_of(std::size_t process) const;
   void write_config(std::size_t reader);
   void await(std::chrono::seconds patience, const std::function<std::string()>& missing) const;
   [[nodiscard]] std::string last_words() const;
   void start_client();
 
   const store_processes_options options_;
+  const cpu_set all_cpus_ = usable_cpus();
   std::filesystem::path directory_;
   /// The nodes', and the last one is the client's.
   std::vector<held_port> ports_;

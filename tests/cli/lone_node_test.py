@@ -1,9 +1,12 @@
-"""A store node that is run as its systemd unit says keeps its rows when its run directory goes. Usage: data_directory_test.py GLOCALD"""
+"""A store node that is run as its systemd unit says keeps its rows when its run directory goes, and keeps to its processors.
+Usage: lone_node_test.py GLOCALD"""
 
 import contextlib
+import os
 import pathlib
 import re
 import shutil
+import signal
 import socket
 import subprocess
 import sys
@@ -26,22 +29,24 @@ def of_unit(key):
     return re.search(f"^{key}=(.*)$", UNIT, re.MULTILINE)[1]
 
 
-class DataDirectory(unittest.TestCase):
+class LoneNode(unittest.TestCase):
     def setUp(self):
         root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         held = self.enterContext(socket.socket())
         held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         held.bind(("127.0.0.1", 0))
         (root / "etc/glocal").mkdir(parents=True)
-        (root / "etc/glocal/cluster.yaml").write_text(CLUSTER.replace("PORT", str(held.getsockname()[1])))
+        self.file = root / "etc/glocal/cluster.yaml"
+        self.cluster = CLUSTER.replace("PORT", str(held.getsockname()[1]))
+        self.file.write_text(self.cluster)
         self.command = [GLOCALD, *of_unit("ExecStart").replace(" /", f" {root}/").split()[1:]]
         self.run_dir = root / "run" / of_unit("RuntimeDirectory")
 
     @contextlib.contextmanager
     def running(self, command):
-        with subprocess.Popen(command, stderr=subprocess.DEVNULL) as node:
+        with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as node:
             try:
-                yield
+                yield node
             finally:
                 node.terminate()
 
@@ -68,6 +73,39 @@ class DataDirectory(unittest.TestCase):
         self.assertEqual(refused.returncode, 4)
         subprocess.run(re.search("mv .*", refused.stderr)[0], shell=True, check=True)
         self.check_kept()
+
+    def give_cpus(self, cpus):
+        self.file.write_text(self.cluster.replace("[store]", f'[store], cpu_set: "{cpus}"'))
+
+    def cpus_of(self, node):
+        self.ask("scan?table=user")
+        found = set()
+        for thread in os.listdir(f"/proc/{node.pid}/task"):
+            with contextlib.suppress(ProcessLookupError):
+                found |= os.sched_getaffinity(int(thread))
+        return found
+
+    def upgrade(self, node, until):
+        node.send_signal(signal.SIGUSR2)
+        for words in until:
+            self.assertTrue(any(words in line for line in node.stderr))
+
+    def test_all_threads_keep_to_the_cpu_set_until_an_upgrade_finds_none(self):
+        usable = os.sched_getaffinity(0)
+        self.give_cpus(max(usable))
+        with self.running(self.command) as node:
+            self.assertEqual(self.cpus_of(node), {max(usable)})
+            self.give_cpus(1023)
+            self.upgrade(node, until=["no upgrade"])
+            self.file.write_text(self.cluster)
+            self.upgrade(node, until=["upgrading", "is up"])
+            self.assertEqual(self.cpus_of(node), usable)
+
+    def test_a_processor_that_is_not_there_is_refused(self):
+        self.give_cpus("0,1023")
+        refused = subprocess.run(self.command, text=True, capture_output=True, timeout=60)
+        self.assertEqual(refused.returncode, 4)
+        self.assertIn("cpu_set of node 's1' is 0,1023", refused.stderr)
 
 
 if __name__ == "__main__":
