@@ -45,6 +45,7 @@ json to_json(const setup_result& of) {
   return {{"flows_per_s", static_cast<double>(of.flows.flows) / of.flows.seconds},
           {"flows", of.flows.flows},
           {"dropped_packets", of.flows.drops},
+          {"drops_by_reason", of.flows.drops_by_reason},
           {"p50_us", of.flows.p50_us},
           {"p99_us", of.flows.p99_us},
           {"p999_us", of.flows.p999_us},
@@ -58,6 +59,8 @@ void print(const char* what, const json& of) {
               of["flows_per_s"].get<double>(), of["p50_us"].get<double>(), of["p99_us"].get<double>(),
               of["p999_us"].get<double>(), of["dropped_packets"].get<unsigned long long>(),
               100 * of["stolen_share"].get<double>());
+  for (const auto& [reason, count] : of["drops_by_reason"].items())
+    std::printf("    dropped for %s: %llu\n", reason.c_str(), count.get<unsigned long long>());
 }
 
 /// As fast as answers come, and then evenly at half of that or at the rate that is wanted.

@@ -135,7 +135,8 @@ public:
   struct request {
     flow_load load{};
     std::promise<flow_setups> done{};
-    std::uint64_t begun_ns = 0, drops = 0;
+    std::uint64_t begun_ns = 0;
+    std::vector<std::uint64_t> drops{};
     std::size_t offered = 0;
     double cpu_seconds = 0;
   };
@@ -203,7 +204,12 @@ private:
   void conclude(std::uint64_t now) noexcept {
     flow_setups out;
     out.flows = sink_.set_up;
-    out.drops = drops() - load_->drops;
+    const auto all = drops();
+    for (std::size_t reason = 0; reason < all.size(); ++reason)
+      if (const auto count = all[reason] - load_->drops[reason]; count > 0) {
+        out.drops += count;
+        out.drops_by_reason.emplace(to_string(static_cast<drop_reason>(reason)), count);
+      }
     out.seconds = static_cast<double>(now - load_->begun_ns) / 1e9;
     out.switch_cpu_seconds = thread_cpu_seconds() - load_->cpu_seconds;
     const auto at = [&](double quantile) { return static_cast<double>(sink_.times->quantile(quantile)) / 1e3; };
@@ -226,10 +232,10 @@ private:
     edge_.process_burst({&frame, 1}, now, sink_);
   }
 
-  [[nodiscard]] std::uint64_t drops() const noexcept {
-    std::uint64_t out = 0;
+  [[nodiscard]] std::vector<std::uint64_t> drops() const {
+    std::vector<std::uint64_t> out;
     for (const auto& each : border_.statistics().drops)
-      out += each.value();
+      out.push_back(each.value());
     return out;
   }
 

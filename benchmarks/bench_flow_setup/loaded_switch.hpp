@@ -13,7 +13,9 @@
 #include <atomic>
 #include <chrono>
 #include <functional>
+#include <map>
 #include <memory>
+#include <string>
 #include <thread>
 
 namespace glocal::bench {
@@ -31,6 +33,8 @@ struct flow_load {
 
 struct flow_setups {
   std::uint64_t flows = 0, drops = 0;
+  /// Of the reasons that there were.
+  std::map<std::string, std::uint64_t> drops_by_reason;
   double seconds = 0;
   /// CPU time of the switch's thread, what makes the packets included.
   double switch_cpu_seconds = 0;
