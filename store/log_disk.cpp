@@ -1,5 +1,7 @@
 #include "store/log_disk.hpp"
 
+#include "base/descriptor.hpp"
+
 #include <algorithm>
 #include <cerrno>
 #include <cstdlib>
@@ -28,24 +30,6 @@ constexpr std::size_t zeros_bytes = std::size_t{128} << 10;
 constexpr std::size_t block_of(std::size_t offset) {
   return offset / block_bytes * block_bytes;
 }
-
-class descriptor {
-public:
-  explicit descriptor(int fd = -1) noexcept : fd_{fd} {}
-  descriptor(descriptor&& other) noexcept : fd_{std::exchange(other.fd_, -1)} {}
-  descriptor& operator=(descriptor&& other) noexcept {
-    std::swap(fd_, other.fd_);
-    return *this;
-  }
-  ~descriptor() {
-    if (fd_ >= 0)
-      ::close(fd_);
-  }
-  [[nodiscard]] int get() const noexcept { return fd_; }
-
-private:
-  int fd_;
-};
 
 log_failure failure(const std::filesystem::path& file, const std::string& doing, int error) {
   std::string text = file.string() + ": cannot " + doing + ": " + std::strerror(error);

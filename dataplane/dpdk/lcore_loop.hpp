@@ -5,7 +5,7 @@
 // Threading: run() on the lcore's own thread; wake, stop and the rings `changes` and `done` are for the agent's; wake
 // also for other lcores. Private to this folder: includes DPDK.
 
-#include "dataplane/dpdk/descriptor.hpp"
+#include "base/descriptor.hpp"
 #include "dataplane/dpdk/lcores.hpp"
 #include "dataplane/dpdk/mbuf_sink.hpp"
 #include "dataplane/dpdk/rx_ledger.hpp"
