@@ -104,9 +104,7 @@ void engine_actor::apply() {
 
 /// Waits where the work with a group is ahead of its time. Done at once, it took a processor from each node for 0.3 s,
 /// all at the same time, and then each shard let go of its logs at once: writes waited for half a second.
-void engine_actor::take_time(double done) const {
-  // A write takes about as long, and so meets one piece of this work at most. With 0.3 ms all took 5 % longer.
-  constexpr auto step = std::chrono::milliseconds{2};
+void engine_actor::take_time(double done) {
   const auto next = [&] {
     if (!broken_.empty() || backlog_->is_awaited())
       return engine_pace::move::go_on;
@@ -115,7 +113,7 @@ void engine_actor::take_time(double done) const {
   if (next() == engine_pace::move::yield)
     std::this_thread::yield();
   while (next() == engine_pace::move::wait)
-    std::this_thread::sleep_for(step);
+    std::this_thread::sleep_for(engine_pace::rest);
 }
 
 /// Parts are gathered, so that most snapshots are one file. Those of all slots together take a quarter of a group.

@@ -36,7 +36,7 @@ public:
 
 private:
   void apply();
-  void take_time(double done) const;
+  void take_time(double done);
   [[nodiscard]] double part(std::size_t size_bytes) const noexcept;
   void stage(store::stage_action& part);
   void write_staged(store::slot_id slot);

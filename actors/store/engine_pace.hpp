@@ -2,13 +2,14 @@
 // When the engine may go on with a group of changes: evenly, over most of the time that the next group takes to come.
 // Processor and disk are those that writes wait for, so what counts is how much of them it takes in any millisecond.
 //
-// It goes by the clock and expects the next group to take as long as this one did. What has come of the next one says
-// only whether the load has grown: that comes a megabyte at a time, and to keep up with each was 6 ms of work at once.
-// Pure value.
+// What is left is spread over the time that is left, at the load of the last half second. So the engine slows down
+// after a burst, and does not make up at once for a moment in which it was held up: writes were held up then, too.
+// Changes come a megabyte at a time; to keep up with each was 6 ms of work at once. Pure value.
 
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <utility>
 
 namespace glocal::actors {
 
@@ -16,15 +17,20 @@ class engine_pace {
 public:
   using seconds = std::chrono::duration<double>;
   /// Of the time between two groups. The rest is to spare: the log waits for an engine that is two groups behind.
-  static constexpr double busy_share = 0.75;
+  static constexpr double busy_share = 0.8;
   /// For a full group, however little comes meanwhile.
   static constexpr seconds longest{15};
+  /// Of a wait. A write takes about as long, and so meets one piece of the work at most. With 0.3 ms all took 5 %
+  /// longer.
+  static constexpr std::chrono::milliseconds rest{2};
 
   /// Of work that is done at once.
   engine_pace() = default;
   /// @param size of the group, 1 for a full one; @param gathered_in how long it took to come.
   engine_pace(double size, seconds gathered_in) noexcept
-      : planned_{size < unnoticed ? seconds{0} : std::min(busy_share * gathered_in, size * longest)} {}
+      : deadline_{size < unnoticed ? seconds{0} : size * longest}, load_{size /
+                                                                         std::max<seconds>(gathered_in, rest).count()} {
+  }
 
   enum class move : std::uint8_t {
     wait,
@@ -33,17 +39,32 @@ public:
     go_on
   };
   /// @param done share of the work; @param spent on it so far; @param arrived share of a full group that came since.
-  [[nodiscard]] move next(double done, seconds spent, double arrived) const noexcept {
-    if (planned_ <= seconds{0} || arrived > busy_share * done + leeway)
+  /// REQUIRES: none of them is less than the last time.
+  [[nodiscard]] move next(double done, seconds spent, double arrived) noexcept {
+    if (deadline_ <= seconds{0} || arrived > busy_share * done + leeway) {
+      allowed_ = done;
       return move::go_on;
-    return spent < done * planned_ ? move::wait : move::yield;
+    }
+    const auto passed = spent - std::exchange(spent_, spent);
+    load_ = (load_ * remembered.count() + arrived - std::exchange(arrived_, arrived)) / (remembered + passed).count();
+    const auto left = std::min(deadline_ - spent, seconds{(busy_share - arrived) / load_});
+    if (left <= rest || done >= 1)
+      return move::yield;
+    allowed_ = std::min(allowed_ + (1 - done) * (passed / left), done + (1 - done) * (rest * 1.25 / left));
+    return done > allowed_ ? move::wait : move::yield;
   }
 
 private:
   /// Of a full group: nobody notices so little, and so much more may come than was expected.
   static constexpr double unnoticed = 1.0 / 8, leeway = 0.15;
+  static constexpr seconds remembered{0.5};
 
-  seconds planned_{0};
+  seconds deadline_{0}, spent_{0};
+  /// Full groups a second.
+  double load_ = 0;
+  double arrived_ = 0;
+  /// Share of the work that may be done by now.
+  double allowed_ = 0;
 };
 
 } // namespace glocal::actors
