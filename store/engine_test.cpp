@@ -7,6 +7,7 @@
 
 #include <fstream>
 #include <random>
+#include <thread>
 
 using namespace glocal;
 using namespace glocal::store;
@@ -323,6 +324,17 @@ TEST_CASE("rows that came and went by the thousand leave nothing on the disk onc
   REQUIRE(tables.size() == 1);
   CHECK(tables.front().bytes < rows_of_a_file);
   CHECK(disk->load(1)->entries.empty());
+}
+
+TEST_CASE("a merged file that was half deleted when its node ended goes after the next start") {
+  const temporary_directory directory;
+  REQUIRE(open_rocksdb(directory.path(), {"lab", 4}));
+  const auto rest = directory.path() / "000999.sst.trash";
+  std::ofstream{rest} << std::string(1'000'000, 'x');
+  const auto disk = open_rocksdb(directory.path(), {"lab", 4});
+  REQUIRE(disk);
+  while (std::filesystem::exists(rest)) // nobody is told
+    std::this_thread::yield();
 }
 
 TEST_CASE("a directory from before there were links and tallies gets them") {

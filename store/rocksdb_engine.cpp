@@ -2,14 +2,13 @@
 
 #include "base/bytes.hpp"
 #include "base/log.hpp"
-#include "base/thread.hpp"
 #include "store/engine_rows.hpp"
 #include "store/rocksdb_engine_file.hpp"
+#include "store/rocksdb_engine_merges.hpp"
 #include "store/rocksdb_engine_rows.hpp"
 #include "store/row_census.hpp"
 
 #include <rocksdb/cache.h>
-#include <rocksdb/compaction_filter.h>
 #include <rocksdb/db.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/options.h>
@@ -25,7 +24,6 @@
 #include <iterator>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <vector>
 
 namespace glocal::store {
@@ -76,33 +74,6 @@ public:
   }
 };
 
-/// Who waits for an answer gets the processor of a merge within some 30 us. With a low priority instead, nothing was
-/// merged while all processors were busy, and each file more slowed all lookups.
-class yielding_merges final : public rocksdb::CompactionFilterFactory {
-public:
-  [[nodiscard]] const char* Name() const override { return "yielding_merges"; }
-  std::unique_ptr<rocksdb::CompactionFilter>
-  CreateCompactionFilter(const rocksdb::CompactionFilter::Context&) override {
-    give_way_on_waking(); // from each write to the disk; this is the thread of the merge
-    return std::make_unique<keeps_all>();
-  }
-
-private:
-  class keeps_all final : public rocksdb::CompactionFilter {
-  public:
-    [[nodiscard]] const char* Name() const override { return "keeps_all"; }
-    bool Filter(int, const rocksdb::Slice&, const rocksdb::Slice&, std::string*, bool*) const override {
-      constexpr std::size_t records_between_pauses = 64;
-      if (++records_ % records_between_pauses == 0)
-        std::this_thread::yield();
-      return false;
-    }
-
-  private:
-    mutable std::size_t records_ = 0;
-  };
-};
-
 std::string identity_text(const engine_identity& identity, std::uint64_t incarnation) {
   std::string out;
   append_be(out, format_version);
@@ -118,8 +89,9 @@ std::string_view view(const rocksdb::Slice& slice) {
 
 class rocksdb_engine final : public engine {
 public:
-  rocksdb_engine(std::shared_ptr<rocksdb::DB> db, std::string directory, std::uint64_t incarnation)
-      : db_{std::move(db)}, directory_{std::move(directory)}, incarnation_{incarnation} {}
+  rocksdb_engine(std::shared_ptr<rocksdb::DB> db, std::shared_ptr<merge_pace> merges, std::string directory,
+                 std::uint64_t incarnation)
+      : db_{std::move(db)}, merges_{std::move(merges)}, directory_{std::move(directory)}, incarnation_{incarnation} {}
 
   /// Before anything else. Snapshots that were under way when the node ended go.
   expected<void, engine_failure> find_places(slot_id slot_count) {
@@ -200,7 +172,7 @@ public:
   }
 
   std::shared_ptr<const stored_rows> staged_rows(slot_id slot) override {
-    return make_stored_rows(db_, other_place(place_of(slot)));
+    return make_stored_rows(db_, merges_, other_place(place_of(slot)));
   }
 
   expected<void, engine_failure> adopt(slot_id slot) override {
@@ -262,7 +234,9 @@ public:
     return {};
   }
 
-  std::shared_ptr<const stored_rows> rows(slot_id slot) override { return make_stored_rows(db_, place_of(slot)); }
+  std::shared_ptr<const stored_rows> rows(slot_id slot) override {
+    return make_stored_rows(db_, merges_, place_of(slot));
+  }
 
   expected<slot_image, engine_failure> load_cold(slot_id slot) override {
     slot_image image;
@@ -386,6 +360,7 @@ private:
   }
 
   std::shared_ptr<rocksdb::DB> db_;
+  std::shared_ptr<merge_pace> merges_;
   std::string directory_;
   std::uint64_t incarnation_;
   /// By slot. rows() reads it, on any thread.
@@ -406,23 +381,6 @@ bool takes_direct_writes(rocksdb::Env& env, const std::filesystem::path& directo
   return does;
 }
 
-/// Levels are sized from the last one up. With fixed sizes each of the first six files that are taken over gets a level
-/// of its own, which no merge reaches while the state is small: lookups ask all of them, and as these may have any key,
-/// the mark of each erased row is kept and merged again and again. Figures: docs/store.md, "Merges".
-///
-/// Universal compaction would merge less still, but RocksDB 7.8 can then get the order of files that it took over wrong
-/// (its pull requests 10776 and 10922).
-void shape_levels(rocksdb::Options& options) {
-  options.level_compaction_dynamic_level_bytes = true;
-  // Nobody reads while the state fits memory, so files may wait to be merged; so many are about as large as the level
-  // that they go to.
-  options.level0_file_num_compaction_trigger = 14;
-  options.max_bytes_for_level_base = std::uint64_t{512} << 20;
-  options.max_bytes_for_level_multiplier = 5;
-  options.level0_slowdown_writes_trigger = 40;
-  options.level0_stop_writes_trigger = 64;
-}
-
 rocksdb::Options make_options(const std::filesystem::path& directory, std::size_t cache_bytes) {
   rocksdb::Options options;
   options.create_if_missing = true;
@@ -431,14 +389,12 @@ rocksdb::Options make_options(const std::filesystem::path& directory, std::size_
   // Statistics dumps are timers; an idle node has none that it does not need.
   options.stats_dump_period_sec = 0;
   options.stats_persist_period_sec = 0;
-  shape_levels(options);
   // The log syncs on the same disk: so few bytes, a little at a time, and past the kernel's cache. A piece of 256 KiB
   // held up a sync for 1.1 ms, one of 64 KiB for 0.35.
   options.compression = rocksdb::kLZ4Compression;
   options.writable_file_max_buffer_size = std::size_t{32} << 10;
   options.bytes_per_sync = std::size_t{256} << 10;
   options.use_direct_io_for_flush_and_compaction = takes_direct_writes(*options.env, directory);
-  options.compaction_filter_factory = std::make_shared<yielding_merges>();
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = rocksdb::NewLRUCache(std::max(cache_bytes, least_cache_bytes));
   table.block_size = block_bytes;
@@ -485,8 +441,11 @@ open_rocksdb(const std::filesystem::path& directory, const engine_identity& iden
   if (fault)
     return unexpected{
         engine_failure{"Can't make the store's directory " + directory.string() + ": " + fault.message()}};
+  const auto merges = std::make_shared<merge_pace>();
+  auto options = make_options(directory, cache_bytes);
+  plan_merges(options, merges);
   rocksdb::DB* raw = nullptr;
-  const auto status = rocksdb::DB::Open(make_options(directory, cache_bytes), directory.string(), &raw);
+  const auto status = rocksdb::DB::Open(options, directory.string(), &raw);
   if (!status.ok())
     return unexpected{engine_failure{"Can't open the store's directory " + directory.string() + ": " +
                                      status.ToString() +
@@ -506,7 +465,7 @@ open_rocksdb(const std::filesystem::path& directory, const engine_identity& iden
     return unexpected{engine_failure{"Can't read the store's directory " + directory.string() + ": " +
                                      lookup.ToString() + advice(lookup)}};
   }
-  auto out = std::make_unique<rocksdb_engine>(db, directory.string(), incarnation);
+  auto out = std::make_unique<rocksdb_engine>(db, merges, directory.string(), incarnation);
   if (const auto placed = out->find_places(identity.slot_count); !placed)
     return unexpected{placed.error()};
   if (lookup.ok() && read_be<std::uint32_t>(found) < first_with_tallies) {

@@ -20,8 +20,9 @@ std::string end_of(std::string_view prefix) {
 /// Where it is of one moment only, that is kept by RocksDB as long as this lives.
 class rocksdb_rows final : public stored_rows {
 public:
-  rocksdb_rows(std::shared_ptr<rocksdb::DB> db, slot_id place, const rocksdb::Snapshot* moment)
-      : db_{std::move(db)}, place_{place}, moment_{moment} {}
+  rocksdb_rows(std::shared_ptr<rocksdb::DB> db, std::shared_ptr<merge_pace> merges, slot_id place,
+               const rocksdb::Snapshot* moment)
+      : db_{std::move(db)}, merges_{std::move(merges)}, place_{place}, moment_{moment} {}
   rocksdb_rows(const rocksdb_rows&) = delete;
   rocksdb_rows& operator=(const rocksdb_rows&) = delete;
   ~rocksdb_rows() override {
@@ -30,6 +31,7 @@ public:
   }
 
   shared_entry find(table in, std::string_view key) const override {
+    merges_->note_lookup();
     rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable); // of this thread: nobody reads what it would count
     rocksdb::ReadOptions options;
     options.snapshot = moment_;
@@ -65,7 +67,7 @@ public:
   }
 
   std::shared_ptr<const stored_rows> frozen() const override {
-    return std::make_shared<rocksdb_rows>(db_, place_, db_->GetSnapshot());
+    return std::make_shared<rocksdb_rows>(db_, merges_, place_, db_->GetSnapshot());
   }
 
 private:
@@ -86,14 +88,16 @@ private:
   }
 
   const std::shared_ptr<rocksdb::DB> db_;
+  const std::shared_ptr<merge_pace> merges_;
   const slot_id place_;
   const rocksdb::Snapshot* const moment_;
 };
 
 } // namespace
 
-std::shared_ptr<const stored_rows> make_stored_rows(std::shared_ptr<rocksdb::DB> db, slot_id place) {
-  return std::make_shared<rocksdb_rows>(std::move(db), place, nullptr);
+std::shared_ptr<const stored_rows> make_stored_rows(std::shared_ptr<rocksdb::DB> db, std::shared_ptr<merge_pace> merges,
+                                                    slot_id place) {
+  return std::make_shared<rocksdb_rows>(std::move(db), std::move(merges), place, nullptr);
 }
 
 rocksdb::Status scan_records(rocksdb::DB& db, std::string_view prefix, std::string_view from,

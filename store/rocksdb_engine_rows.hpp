@@ -1,6 +1,7 @@
 #pragma once
 // Reads a slot's rows from RocksDB, for who does not have them in memory.
 
+#include "store/merge_pace.hpp"
 #include "store/stored_rows.hpp"
 
 #include <functional>
@@ -16,8 +17,9 @@ class Status;
 
 namespace glocal::store {
 
-/// @param place of the slot (other_place).
-[[nodiscard]] std::shared_ptr<const stored_rows> make_stored_rows(std::shared_ptr<rocksdb::DB> db, slot_id place);
+/// @param merges is told of lookups; @param place of the slot (other_place).
+[[nodiscard]] std::shared_ptr<const stored_rows> make_stored_rows(std::shared_ptr<rocksdb::DB> db,
+                                                                  std::shared_ptr<merge_pace> merges, slot_id place);
 
 /// Gives the records that begin with `prefix` from key `from` on, until `visit` says false. @param moment null: now.
 [[nodiscard]] rocksdb::Status

@@ -1,0 +1,47 @@
+#pragma once
+// How fast the engine's files are merged: no faster than they come. All replicas have the same rows, and so the same to
+// merge at the same time; at full speed that takes a processor from each for seconds (docs/store.md, "Merges").
+//
+// The more files wait, the less a merge rests, so it finds the speed that the load needs. Each of them slows a lookup:
+// where rows are looked up, merges do not rest. Threading: any thread.
+
+#include <atomic>
+#include <chrono>
+#include <cstddef>
+
+namespace glocal::store {
+
+class merge_pace {
+public:
+  using time_point = std::chrono::steady_clock::time_point;
+  /// A merge begins when so many files wait, and rests no more when so many do.
+  static constexpr std::size_t first_files = 14, urgent_files = 26;
+  static constexpr std::chrono::milliseconds rest{2};
+  /// After a lookup.
+  static constexpr std::chrono::seconds haste{10};
+  static constexpr auto restless = std::chrono::nanoseconds::max();
+
+  void set_waiting_files(std::size_t count) noexcept { files_.store(count, std::memory_order_relaxed); }
+  void note_lookup() noexcept {
+    if (!is_looked_up_.load(std::memory_order_relaxed)) // else all shards would write to one line
+      is_looked_up_.store(true, std::memory_order_relaxed);
+  }
+
+  /// At least 0.1 ms, and twice as long for each two files more.
+  [[nodiscard]] std::chrono::nanoseconds work_between_rests(time_point now) noexcept {
+    if (is_looked_up_.exchange(false, std::memory_order_relaxed))
+      hastes_until_.store(now + haste, std::memory_order_relaxed);
+    const auto files = files_.load(std::memory_order_relaxed);
+    if (files >= urgent_files || now < hastes_until_.load(std::memory_order_relaxed))
+      return restless;
+    const auto more = files > first_files ? files - first_files : 0;
+    return std::chrono::microseconds{50 * (2 + more % 2) << more / 2};
+  }
+
+private:
+  std::atomic<std::size_t> files_{0};
+  std::atomic<bool> is_looked_up_{false};
+  std::atomic<time_point> hastes_until_{};
+};
+
+} // namespace glocal::store

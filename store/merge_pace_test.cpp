@@ -1,0 +1,29 @@
+#include "store/merge_pace.hpp"
+
+#include <catch2/catch.hpp>
+
+using glocal::store::merge_pace;
+using namespace std::chrono_literals;
+
+TEST_CASE("merges take a twentieth of a processor at first, more with each file that comes, and at last all") {
+  merge_pace pace;
+  const auto work_with = [&](std::size_t files) {
+    pace.set_waiting_files(files);
+    return pace.work_between_rests({});
+  };
+  CHECK(work_with(0) * 20 == merge_pace::rest);
+  CHECK(work_with(merge_pace::first_files) == work_with(0));
+  for (auto files = merge_pace::first_files; files < merge_pace::urgent_files; ++files)
+    CHECK(work_with(files + 1) > work_with(files));
+  CHECK(work_with(merge_pace::urgent_files) == merge_pace::restless);
+  CHECK(work_with(1000) == merge_pace::restless);
+}
+
+TEST_CASE("merges do not rest while rows are looked up") {
+  merge_pace pace;
+  const merge_pace::time_point then{1h};
+  pace.note_lookup();
+  CHECK(pace.work_between_rests(then) == merge_pace::restless);
+  CHECK(pace.work_between_rests(then + merge_pace::haste - 1ms) == merge_pace::restless);
+  CHECK(pace.work_between_rests(then + merge_pace::haste) < merge_pace::rest);
+}

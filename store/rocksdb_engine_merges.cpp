@@ -1,0 +1,124 @@
+#include "store/rocksdb_engine_merges.hpp"
+
+#include "base/thread.hpp"
+
+#include <rocksdb/compaction_filter.h>
+#include <rocksdb/db.h>
+#include <rocksdb/listener.h>
+#include <rocksdb/options.h>
+#include <rocksdb/sst_file_manager.h>
+
+#include <algorithm>
+#include <limits>
+#include <string>
+#include <thread>
+#include <utility>
+
+namespace glocal::store {
+namespace {
+
+/// It keeps all records, and is only there to be called for each: RocksDB's own limiter counts what is written, and a
+/// merge of rows that change often writes little. Who waits for an answer gets the processor within some 30 us. With a
+/// low priority instead, nothing was merged while all processors were busy.
+class resting_merge final : public rocksdb::CompactionFilter {
+public:
+  explicit resting_merge(merge_pace& pace) : pace_{pace} {}
+
+  [[nodiscard]] const char* Name() const override { return "resting_merge"; }
+  bool Filter(int, const rocksdb::Slice&, const rocksdb::Slice&, std::string*, bool*) const override {
+    constexpr std::size_t records_between_looks = 16;
+    constexpr std::chrono::microseconds between_pauses{30};
+    if (++records_ % records_between_looks != 0)
+      return false;
+    const auto now = std::chrono::steady_clock::now();
+    if (now - went_on_ < between_pauses)
+      return false;
+    worked_ += now - went_on_;
+    if (worked_ < pace_.work_between_rests(now)) {
+      std::this_thread::yield();
+    } else {
+      std::this_thread::sleep_for(merge_pace::rest);
+      worked_ = {};
+    }
+    went_on_ = std::chrono::steady_clock::now();
+    return false;
+  }
+
+private:
+  merge_pace& pace_;
+  mutable std::size_t records_ = 0;
+  mutable merge_pace::time_point went_on_ = std::chrono::steady_clock::now();
+  mutable std::chrono::nanoseconds worked_{};
+};
+
+class resting_merges final : public rocksdb::CompactionFilterFactory {
+public:
+  explicit resting_merges(std::shared_ptr<merge_pace> pace) : pace_{std::move(pace)} {}
+
+  [[nodiscard]] const char* Name() const override { return "resting_merges"; }
+  std::unique_ptr<rocksdb::CompactionFilter>
+  CreateCompactionFilter(const rocksdb::CompactionFilter::Context&) override {
+    give_way_on_waking(); // from each rest and each write to the disk; this is the thread of the merge
+    return std::make_unique<resting_merge>(*pace_);
+  }
+
+private:
+  const std::shared_ptr<merge_pace> pace_;
+};
+
+// Merged files are deleted a piece at a time. Where the disk is told of free blocks (discard), a file of 32 MiB holds
+// up the log's sync for 20 to 40 ms, and a merge leaves 14 of them. With pieces of 256 KiB 99 % of the syncs take 1 ms.
+constexpr std::uint64_t deleted_piece_bytes = 256 << 10, least_deleted_bytes_a_second = 16 << 20;
+/// Faster, where what is left would take longer.
+constexpr std::uint64_t deleted_within_seconds = 30;
+
+class file_counter final : public rocksdb::EventListener {
+public:
+  explicit file_counter(std::shared_ptr<merge_pace> pace) : pace_{std::move(pace)} {}
+
+  void OnFlushCompleted(rocksdb::DB* db, const rocksdb::FlushJobInfo&) override { count(*db); }
+  void OnExternalFileIngested(rocksdb::DB* db, const rocksdb::ExternalFileIngestionInfo&) override { count(*db); }
+  void OnCompactionBegin(rocksdb::DB* db, const rocksdb::CompactionJobInfo&) override { count(*db); }
+
+private:
+  void count(rocksdb::DB& db) {
+    if (std::string files; db.GetProperty(rocksdb::DB::Properties::kNumFilesAtLevelPrefix + "0", &files))
+      pace_->set_waiting_files(std::stoul(files));
+    const auto deleter = db.GetDBOptions().sst_file_manager;
+    deleter->SetDeleteRateBytesPerSecond(static_cast<std::int64_t>(
+        std::max(least_deleted_bytes_a_second, deleter->GetTotalTrashSize() / deleted_within_seconds)));
+  }
+
+  const std::shared_ptr<merge_pace> pace_;
+};
+
+/// Levels are sized from the last one up. With fixed sizes each of the first six files that are taken over gets a level
+/// of its own, which no merge reaches while the state is small: lookups ask all of them, and as these may have any key,
+/// the mark of each erased row is kept and merged again and again. Figures: docs/store.md, "Merges".
+///
+/// Universal compaction would merge less still, but RocksDB 7.8 can then get the order of files that it took over wrong
+/// (its pull requests 10776 and 10922).
+void shape_levels(rocksdb::Options& options) {
+  options.level_compaction_dynamic_level_bytes = true;
+  // Nobody reads while the state fits memory, so files may wait to be merged; so many are about as large as the level
+  // that they go to.
+  options.level0_file_num_compaction_trigger = merge_pace::first_files;
+  options.max_bytes_for_level_base = std::uint64_t{512} << 20;
+  options.max_bytes_for_level_multiplier = 5;
+  options.level0_slowdown_writes_trigger = 40;
+  options.level0_stop_writes_trigger = 64;
+}
+
+} // namespace
+
+void plan_merges(rocksdb::Options& options, const std::shared_ptr<merge_pace>& pace) {
+  shape_levels(options);
+  options.compaction_filter_factory = std::make_shared<resting_merges>(pace);
+  const auto any_share_may_wait = std::numeric_limits<double>::infinity();
+  options.sst_file_manager.reset(rocksdb::NewSstFileManager(options.env, options.info_log, {},
+                                                            least_deleted_bytes_a_second, true, nullptr,
+                                                            any_share_may_wait, deleted_piece_bytes));
+  options.listeners.push_back(std::make_shared<file_counter>(pace));
+}
+
+} // namespace glocal::store
