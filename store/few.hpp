@@ -12,6 +12,12 @@
 
 namespace glocal::store {
 
+/// How many of the oldest go when one of `kept` has to. Each is in no cache, and to wait for 16 takes twice as long as
+/// to wait for one.
+[[nodiscard]] constexpr std::size_t forgotten_together(std::size_t kept) noexcept {
+  return std::clamp<std::size_t>(kept / 16, 1, 16);
+}
+
 /// First in, first out.
 template <class T>
 class few_queue {

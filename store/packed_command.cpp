@@ -190,6 +190,13 @@ bool packed_command::is_batch() const noexcept {
   return tag_of(data_) == tag::batch;
 }
 
+table_set packed_command::tables() const noexcept {
+  table_set out = tag_of(data_) == tag::end_lease ? any_table : 0;
+  if (is_batch())
+    for_each_operation([&](const operation_view& op) { out |= set_of(op.table); });
+  return out;
+}
+
 std::vector<lease_record> packed_command::leases() const {
   return load_leases(data_);
 }

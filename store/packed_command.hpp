@@ -8,6 +8,7 @@
 
 #include "base/bytes.hpp"
 #include "store/commands.hpp"
+#include "store/table_set.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -28,6 +29,8 @@ public:
 
   [[nodiscard]] byte_view data() const noexcept { return data_; }
   [[nodiscard]] bool is_batch() const noexcept;
+  /// Those whose rows it may change.
+  [[nodiscard]] table_set tables() const noexcept;
 
   // REQUIRES: it is a batch.
 

@@ -55,6 +55,14 @@ void replica::take(replica_message& message) {
 }
 
 void replica::settle(actions& out) {
+  // What follows is written to the caller's list, which is in the cache.
+  std::ranges::move(out_, std::back_inserter(out));
+  out_.clear();
+  out.swap(out_);
+  if (std::exchange(owes_answer_, false) && role_ == replica_role::follower && leader_)
+    acknowledge(false, 0);
+  if (std::exchange(has_time_, false) && has_put_off())
+    apply_committed();
   if (std::exchange(acknowledged_, false))
     advance_commit();
   if (!reads_.empty() && confirming_.empty()) // else they go together when the round under way has ended
@@ -64,10 +72,7 @@ void replica::settle(actions& out) {
       replicate(who, to, is_told_at_once(to));
   hand_over();
   flush_writes();
-  if (out.empty()) // and both keep their memory
-    return out.swap(out_);
-  std::move(out_.begin(), out_.end(), std::back_inserter(out));
-  out_.clear();
+  out.swap(out_);
 }
 
 std::vector<replica_action> replica::step(replica_event event) {
@@ -113,7 +118,7 @@ void replica::hear(const node_name& node) {
 replica::duration replica::next_due() const {
   if (role_ == replica_role::failed)
     return duration::max();
-  if (!view_ || setting_ || change_)
+  if (!view_ || setting_ || change_ || has_put_off())
     return {};
   if (role_ == replica_role::primary)
     return primary_due();
@@ -134,6 +139,7 @@ void replica::suspect(const node_name& node) {
 // --- the disk ---
 
 void replica::persist(entry_ref entry) {
+  unapplied_ |= entry->what.tables();
   log_.append(entry);
   unwritten_.push_back(std::move(entry));
 }
@@ -151,13 +157,11 @@ void replica::on(written_event& event) {
   for (; !writes_.empty() && writes_.front().write <= event.write; writes_.pop_front())
     durable_ = std::max(durable_, writes_.front().last);
   acknowledged_ = true;
-  if (role_ == replica_role::follower && durable_ != before && leader_)
-    acknowledge(false, 0);
+  owes_answer_ |= role_ == replica_role::follower && durable_ != before;
 }
 
 void replica::on(spare_time_event&) {
-  if (has_put_off())
-    apply_committed();
+  has_time_ = true;
 }
 
 void replica::on(flushed_event& event) {

@@ -70,7 +70,7 @@ public:
   /// What it has applied is, but for a moment, what is committed: good enough to watch.
   [[nodiscard]] bool is_current() const noexcept;
   /// A backup that is told of a commit together with new entries brings these to the disk first. It applies what has
-  /// committed with a spare_time_event, or else the next tick; at once if it has a watcher of it.
+  /// committed with a spare_time_event, or else after options.put_off; at once if it has a watcher of it.
   [[nodiscard]] bool has_put_off() const noexcept {
     return role_ == replica_role::follower && applied_.index < commit_;
   }
@@ -207,10 +207,11 @@ private:
   [[nodiscard]] bool should_hold(const node_name& node) const;
   [[nodiscard]] bool is_in_place() const;
   /// How long it may go without a message: long when it has everything, and knows it; what has committed since the last
-  /// one is told soon.
+  /// one is told soon. Not with the very next tick: that may come a moment after a message, and a moment before the
+  /// next.
   [[nodiscard]] duration pause_of(const peer& to) const noexcept {
     if (to.told != commit_)
-      return options_.heartbeat / 4;
+      return options_.heartbeat / 2;
     return to.match == log_.last().index && !to.probing ? options_.refresh : options_.heartbeat;
   }
   [[nodiscard]] duration trust() const noexcept { return options_.refresh + options_.take_over_after; }
@@ -229,8 +230,8 @@ private:
   void go_back(const member& who, peer& to, log_index next);
   void handle(const member& from, append_reply& reply);
   void advance_commit();
-  /// Who must have an entry before it commits, and confirm a read; null: this one itself. Valid until the next call.
-  [[nodiscard]] const std::vector<const peer*>& voters();
+  /// The least `of` all who must have an entry before it commits, and confirm a read. @param own this one's.
+  [[nodiscard]] std::uint64_t least_of_voters(std::uint64_t peer::*of, std::uint64_t own) const;
   [[nodiscard]] bool is_voter(const member& who) const noexcept {
     return view_->view.has(who) || (change_ && change_->wanted.has(who));
   }
@@ -254,7 +255,6 @@ private:
     return asked_to_take_over_ && since(*asked_to_take_over_) < options_.take_over_after;
   }
   void handle(const member&, stale_reply&) {}
-  [[nodiscard]] bool has_news_for_watchers() const;
   void acknowledge(bool rejected, log_index hint);
   void on(staged_event& event);
   bool has_snapshot_already(log_position at);
@@ -277,6 +277,7 @@ private:
   void answer(read& confirmed);
   void refuse(request_id request, store_error why) { out_.emplace_back(refuse_action{request, why}); }
   void apply_committed();
+  [[nodiscard]] log_index send_for_rows() const noexcept;
   std::vector<row_result> apply(const log_entry& entry, slot_table::changes& work, bool is_told);
   void keep_lease_times(const slot_table::changes& work);
   void time_lease(lease_id id, duration deadline);
@@ -299,6 +300,12 @@ private:
   bool is_member_ = false;
   /// Somebody has more of the log than when it was last looked at what has committed.
   bool acknowledged_ = false;
+  /// More is durable than the primary was told.
+  bool owes_answer_ = false;
+  /// As follower: what it has put off is applied when it settles.
+  bool has_time_ = false;
+  /// What entries that are not applied may change, and perhaps more.
+  table_set unapplied_ = any_table;
   /// Our own time: the sum of what ticks let pass.
   duration time_{};
   /// Until then no tick has anything to do, unless something happens first.
@@ -306,6 +313,8 @@ private:
   timestamp last_now_{};
   /// As follower: of its primary's node, and of the primary itself.
   duration heard_{}, led_{};
+  /// When it last had applied all that it knew to be committed.
+  duration caught_up_{};
   epoch_number epoch_ = 0;
   // `checked_`: equal to the log of the primary of epoch_ up to here.
   log_index durable_, commit_, checked_;
@@ -323,46 +332,10 @@ private:
   std::optional<log_index> truncate_;
   few_queue<pending_write> pending_;
   actions out_;
-
-  // What the register says, as far as we know; the epoch may be ahead of it.
-  std::optional<register_value> view_;
-  std::optional<member> leader_;
-  std::optional<change> change_;
-  placement_event placement_{{}, false, false};
-  duration read_at_{}, set_at_{};
-
-  const replica_options options_;
-  const std::shared_ptr<epoch_count> epochs_;
-  slot_table table_;
-  /// The engine has all changes up to here.
-  revision flushed_;
-  watch_hub watches_;
-
-  /// Of the entry that is being applied; kept for its memory.
-  slot_table::changes work_;
-
-  // As follower.
-  duration joined_{};
   std::uint64_t confirm_echo_ = 0;
-  /// When the primary last asked it to take its place.
-  std::optional<duration> asked_to_take_over_;
-  std::unique_ptr<reception> incoming_;
-  std::uint64_t stages_ = 0;
-
-  // As primary.
-  /// Kept for their memory.
-  std::vector<const peer*> voters_;
-  std::vector<log_index> matches_;
   std::vector<read> reads_, confirming_;
   /// Grows as long as this lives, whatever the epoch: a late answer confirms no later read.
   std::uint64_t confirm_ = 0;
-  /// When its round began.
-  duration confirms_since_{};
-  std::map<lease_id, lease_time> lease_times_;
-  due_heap<lease_id, duration> lease_dues_;
-  std::uint64_t transfers_ = 0;
-  /// The last entry that erases lapsed rows.
-  log_index sweep_ = 0;
   /// To whom its place goes. Until that has happened, or was in vain, it takes no writes: none is then under way when
   /// the epoch ends, and no client is left to wonder.
   struct succession {
@@ -371,6 +344,36 @@ private:
     std::optional<duration> asked;
   };
   std::optional<succession> succession_;
+
+  // What the register says, as far as we know; the epoch may be ahead of it.
+  std::optional<register_value> view_;
+  std::optional<member> leader_;
+  std::optional<change> change_;
+  placement_event placement_{{}, false, false};
+
+  const replica_options options_;
+  const std::shared_ptr<epoch_count> epochs_;
+  slot_table table_;
+  /// The engine has all changes up to here.
+  revision flushed_;
+  watch_hub watches_;
+  duration read_at_{}, set_at_{};
+
+  // As follower.
+  duration joined_{};
+  /// When the primary last asked it to take its place.
+  std::optional<duration> asked_to_take_over_;
+  std::unique_ptr<reception> incoming_;
+  std::uint64_t stages_ = 0;
+
+  // As primary.
+  /// When its round began.
+  duration confirms_since_{};
+  std::map<lease_id, lease_time> lease_times_;
+  due_heap<lease_id, duration> lease_dues_;
+  std::uint64_t transfers_ = 0;
+  /// The last entry that erases lapsed rows.
+  log_index sweep_ = 0;
   /// When it became primary, or passing its place on was last in vain: for a while it keeps it, so that nodes that have
   /// not all heard of a placement yet do not play it to and fro.
   duration keeps_since_{};

@@ -11,7 +11,7 @@
 namespace glocal::store {
 
 void replica::tick_follower() {
-  if (has_put_off())
+  if (has_put_off() && since(caught_up_) >= options_.put_off)
     apply_committed();
   if (incoming_ && since(incoming_->heard) >= options_.abandon_after)
     incoming_.reset();
@@ -114,24 +114,11 @@ void replica::handle(const member& from, append_message& message) {
   }
   checked_ = std::max(checked_, prev.index);
   commit_ = std::max(commit_, std::min(message.commit, checked_));
-  if (!grew || has_news_for_watchers())
+  if (!grew || (unapplied_ & watches_.watched()) != 0)
     apply_committed();
   // What is not durable yet is acknowledged when it is.
   if (!grew || confirms || !holds(rule::durable_before_ack))
     acknowledge(false, 0);
-}
-
-/// Whether what has committed and is not applied may change a table that is watched here.
-bool replica::has_news_for_watchers() const {
-  const auto watched = watches_.watched();
-  table_set changed = 0;
-  for (auto index = applied_.index + 1; index <= commit_ && watched != 0; ++index) {
-    const auto& command = (*log_.find(index))->what;
-    if (!command.is_batch()) // the end of a lease erases rows of any
-      return true;
-    command.for_each_operation([&](const operation_view& op) { changed |= set_of(op.table); });
-  }
-  return (changed & watched) != 0;
 }
 
 void replica::acknowledge(bool rejected, log_index hint) {

@@ -78,6 +78,8 @@ void replica::on(scan_event& event) {
 }
 
 void replica::on(subscribe_event& event) {
+  if (has_put_off())
+    apply_committed();
   // From what this replica has applied. A watcher that has seen more elsewhere keeps what it has and waits for the
   // rest.
   out_.emplace_back(watches_.subscribe(event, table_, table_.index(), ~revision{0}));
@@ -163,9 +165,8 @@ void replica::repeat_confirmation() {
 
 void replica::check_confirmation() {
   while (!confirming_.empty()) {
-    for (const auto* voter : voters())
-      if (voter != nullptr && voter->confirmed < confirm_)
-        return;
+    if (least_of_voters(&peer::confirmed, confirm_) < confirm_)
+      return;
     for (auto& confirmed : std::exchange(confirming_, {}))
       answer(confirmed);
     if (!reads_.empty())
@@ -188,10 +189,12 @@ void replica::apply_committed() {
   if (commit_ > log_.last().index)
     throw std::logic_error{"an entry has committed that is not in the log"};
   table_set changed = 0;
-  while (applied_.index < commit_) {
+  slot_table::changes work;
+  for (auto sent_for = applied_.index; applied_.index < commit_;) {
+    if (sent_for == applied_.index)
+      sent_for = send_for_rows();
     const auto& entry = **log_.find(applied_.index + 1);
     applied_ = entry.at;
-    auto& work = work_;
     work.records.clear();
     work.leases.clear();
     const bool is_awaited = !pending_.empty() && pending_.front().index == applied_.index;
@@ -214,7 +217,31 @@ void replica::apply_committed() {
   }
   for (auto& [who, to] : peers_)
     to.untold |= changed;
+  if (role_ == replica_role::follower) {
+    caught_up_ = time_;
+    unapplied_ = 0;
+    for (auto index = applied_.index + 1; index <= log_.last().index; ++index)
+      unapplied_ |= (*log_.find(index))->what.tables();
+  }
   retain_log();
+}
+
+/// For the next entries that are to be applied. @return the last of them.
+log_index replica::send_for_rows() const noexcept {
+  constexpr std::size_t entries_ahead = 16, operations_ahead = 32; // a processor waits for no more lines at once
+  auto index = applied_.index;
+  const auto last = std::min(index + entries_ahead, commit_);
+  log_.send_for(index, last);
+  lines_ahead lines;
+  for (std::size_t count = 0; index < last && count < operations_ahead;)
+    if (const auto& command = (*log_.find(++index))->what; command.is_batch())
+      command.for_each_operation([&](const operation_view& op) {
+        if (count == 0)
+          watches_.expect(op.table, lines);
+        table_.look_ahead(op, count++ == 0, lines);
+      });
+  lines.send_for_all();
+  return index;
 }
 
 std::vector<row_result> replica::apply(const log_entry& entry, slot_table::changes& work, bool is_told) {
@@ -223,15 +250,7 @@ std::vector<row_result> replica::apply(const log_entry& entry, slot_table::chang
   if (entry.what.is_batch()) {
     const auto leases = entry.what.leases();
     std::size_t count = 0;
-    glocal::store::table mostly{};
-    lines_ahead lines;
-    log_.expect_retain(lines);
-    entry.what.for_each_operation([&](const operation_view& op) {
-      table_.look_ahead(op, count++ == 0, lines);
-      mostly = op.table;
-    });
-    watches_.expect(mostly, count, lines);
-    lines.send_for_all();
+    entry.what.for_each_operation([&](const operation_view&) { ++count; });
     work.mutations.reserve(count);
     work.records.reserve(count);
     results.reserve(is_told ? count : 0);

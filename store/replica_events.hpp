@@ -27,6 +27,8 @@ struct replica_options {
   std::chrono::milliseconds take_over_after{900};
   /// A follower that has not heard of its primary for so long gives watchers nothing to rely on.
   std::chrono::milliseconds stale_after{3000};
+  /// A backup that gets no time to spare applies what has committed so often.
+  std::chrono::milliseconds put_off{100};
   /// Between attempts at the register or to join.
   std::chrono::milliseconds retry{200};
   /// How often a primary looks whether the register still knows it.

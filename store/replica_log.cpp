@@ -1,5 +1,7 @@
 #include "store/replica_log.hpp"
 
+#include "base/prefetch.hpp"
+
 #include <algorithm>
 
 namespace glocal::store {
@@ -50,12 +52,23 @@ void replica_log::truncate_after(log_index index) {
     same_epoch_from_ = last_.index;
 }
 
+void replica_log::send_for(log_index index, log_index last) const noexcept {
+  const auto some = std::span{entries_}.subspan(index - base_.index, last - index);
+  for (const auto& entry : some) // with its count of users, and what the heap knows of it
+    prefetch_piece(reinterpret_cast<const std::byte*>(entry.get()) - cache_line_bytes / 2, 2 * cache_line_bytes);
+  for (const auto& entry : some)
+    prefetch_piece(entry.get() + 1, entry->payload());
+}
+
 void replica_log::retain(std::size_t entries, std::size_t bytes, log_index index, std::size_t spared_bytes) {
-  while (base_.index < index && payload_ > spared_bytes && (entries_.size() > entries || payload_ > bytes)) {
-    prefetch_piece(entries_.front().get(), entries_.front()->payload()); // the heap gives it to the next entry
-    base_ = entries_.front()->at;
-    payload_ -= entries_.front()->payload();
-    entries_.pop_front();
+  const auto may_go = [&] { return base_.index < index && payload_ > spared_bytes; };
+  while (may_go() && (entries_.size() > entries || payload_ > bytes)) {
+    const auto last = std::min(base_.index + forgotten_together(entries_.size()), index);
+    send_for(base_.index, last); // whole: the heap gives them to the next entries
+    for (; base_.index < last && may_go(); entries_.pop_front()) {
+      base_ = entries_.front()->at;
+      payload_ -= entries_.front()->payload();
+    }
   }
 }
 

@@ -6,7 +6,6 @@
 //
 // Invariants: indices grow by one; epochs never fall. Pure value.
 
-#include "base/prefetch.hpp"
 #include "store/few.hpp"
 #include "store/replica_types.hpp"
 
@@ -42,16 +41,10 @@ public:
   }
   /// Removes everything after `index`. REQUIRES: index >= base().index.
   void truncate_after(log_index index);
-  /// retain() comes soon: adds what it may let go of.
-  void expect_retain(lines_ahead& lines) const noexcept {
-    if (entries_.empty())
-      return;
-    const auto* oldest = reinterpret_cast<const std::byte*>(entries_.front().get());
-    lines.add(oldest + sizeof(log_entry) - 1);
-    lines.add(oldest - cache_line_bytes / 2); // its count of users, and what the heap knows of it
-  }
+  /// The entries after `index`, up to `last`, are about to be read or freed. REQUIRES: they are held.
+  void send_for(log_index index, log_index last) const noexcept;
   /// Forgets what comes before the last `entries` of them, or before their last `bytes` of payload, but nothing after
-  /// `index`, and nothing once no more than `spared_bytes` are left.
+  /// `index`, and nothing once no more than `spared_bytes` are left. Of a long log a few more go with them.
   void retain(std::size_t entries, std::size_t bytes, log_index index, std::size_t spared_bytes = 0);
   void reset(log_position base);
 

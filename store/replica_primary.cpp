@@ -62,16 +62,20 @@ log_index replica::propose(const command& what) {
 }
 
 /// The members, and while a change of view is under way or its outcome unknown, those of both views (rule 5).
-const std::vector<const replica::peer*>& replica::voters() {
-  static const peer unheard_of{};
-  voters_.clear();
+std::uint64_t replica::least_of_voters(std::uint64_t peer::*of, std::uint64_t own) const {
+  auto least = ~std::uint64_t{0}, second = least;
+  const auto count = [&](std::uint64_t its) {
+    second = std::min(second, std::max(least, its));
+    least = std::min(least, its);
+  };
   const auto add = [&](const member& who) {
     if (who == self_)
-      return voters_.push_back(nullptr);
+      return count(own);
     const auto known = peers_.find(who);
-    const auto& voter = known == peers_.end() ? unheard_of : known->second;
-    if (holds(rule::detector_decides_nothing) || known == peers_.end() || since(voter.heard) < options_.drop_after)
-      voters_.push_back(&voter);
+    if (known == peers_.end())
+      return count(0);
+    if (holds(rule::detector_decides_nothing) || since(known->second.heard) < options_.drop_after)
+      count(known->second.*of);
   };
   for (const auto& who : view_->view.members)
     add(who);
@@ -79,7 +83,7 @@ const std::vector<const replica::peer*>& replica::voters() {
     for (const auto& who : change_->wanted.members)
       if (!view_->view.has(who))
         add(who);
-  return voters_;
+  return holds(rule::every_member_commits) || of != &peer::match || view_->view.members.size() < 3 ? least : second;
 }
 
 std::vector<replica::follower_progress> replica::followers() const {
@@ -93,11 +97,7 @@ std::vector<replica::follower_progress> replica::followers() const {
 void replica::advance_commit() {
   if (role_ != replica_role::primary)
     return;
-  matches_.clear();
-  for (const auto* voter : voters())
-    matches_.push_back(voter == nullptr ? durable_ : voter->match);
-  std::sort(matches_.begin(), matches_.end());
-  auto everywhere = holds(rule::every_member_commits) ? matches_.front() : matches_[(matches_.size() - 1) / 2];
+  auto everywhere = least_of_voters(&peer::match, durable_);
   for (const auto& [who, to] : peers_)
     if (to.is_awaited)
       everywhere = std::min(everywhere, to.match);

@@ -200,13 +200,65 @@ TEST_CASE("a backup that hears of a commit with new entries writes these first, 
     CHECK(backup.table().entry_count() == 0);
     subject.feed("b", spare_time_event{});
   }
-  SECTION("with the next tick") {
+  SECTION("when a watcher comes") {
+    write_two();
+    subject.feed("b", subscribe_event{1, table::paths, "", std::nullopt});
+  }
+  SECTION("soon, though there never is time") {
     write_two();
     subject.silent = {"a"};
-    subject.run(20ms);
+    subject.run(replica_options{}.put_off);
   }
   CHECK_FALSE(backup.has_put_off());
   CHECK(backup.table().entry_count() == 1);
+}
+
+TEST_CASE("a backup tells its watcher at once, whatever table the next write is of") {
+  auto subject = whole_group();
+  subject.feed("b", subscribe_event{1, table::paths, "", std::nullopt});
+  auto& backup = *subject.replicas.at("b");
+  const auto append = [&](table into) {
+    const auto last = backup.log().last();
+    const auto added =
+        make_log_entry({last.epoch, last.index + 1}, batch_command{batch{put_op{into, "k", "v", 0}}, {}});
+    subject.feed("b", replica_message{0, subject.replicas.at("a")->self(), backup.self(), backup.epoch(),
+                                      append_message{last, {added}, last.index}});
+  };
+  append(table::paths);
+  append(table::flows);
+  CHECK(subject.records.back().what == watch_record::kind::put);
+  append(table::flows);
+  CHECK(backup.has_put_off());
+}
+
+TEST_CASE("a slot that is written to between any two ticks has no messages besides") {
+  replica_options options;
+  options.heartbeat = 80ms; // four ticks, as in a node
+  group subject{3, options};
+  subject.place({"a", "b", "c"});
+  subject.run(3000ms);
+  for (const auto* key : {"first", "second", "third"}) {
+    REQUIRE(subject.ask("a", put(key, "v")) != nullptr);
+    subject.messages = 0;
+    subject.run(20ms);
+    CHECK(subject.messages == 0);
+  }
+  subject.run(20ms);
+  CHECK(subject.replicas.at("b")->table().entry_count() == 3);
+}
+
+TEST_CASE("a long log forgets several entries at a time, and none that is needed") {
+  replica_log log{{}};
+  for (log_index index = 1; index <= 1000; ++index)
+    log.append(make_log_entry({1, index}, noop_command{}));
+  log.retain(1000, SIZE_MAX, 1000);
+  CHECK(log.base().index == 0);
+  log.retain(999, SIZE_MAX, 3);
+  CHECK(log.base().index == 3);
+  log.retain(996, SIZE_MAX, 1000);
+  CHECK(log.base().index == 19);
+  log.retain(0, 0, 1000, 980 * (*log.find(1000))->payload());
+  CHECK(log.size() == 980);
 }
 
 TEST_CASE("a backup that has failed asks for no time") {

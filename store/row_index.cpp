@@ -21,8 +21,7 @@ void row_index::look_ahead(std::string_view key, lines_ahead& lines) const noexc
 
 void row_index::expect_insert(lines_ahead& lines) const noexcept {
   lines.add(fresh_.data() + fresh_.size());
-  if (ever_used_ < chunks_.size() * std::tuple_size_v<chunk>)
-    lines.add(&at(ever_used_));
+  lines.add(unused_);
 }
 
 void row_index::send_for(std::span<const std::string_view> keys) const noexcept {
@@ -48,8 +47,9 @@ const row_index::row& row_index::insert(shared_entry added) {
     free_.pop_back();
   } else {
     if (ever_used_ == chunks_.size() * std::tuple_size_v<chunk>)
-      chunks_.push_back(std::make_unique<chunk>());
-    made = &at(ever_used_++);
+      unused_ = chunks_.emplace_back(std::make_unique<chunk>())->data();
+    made = unused_++;
+    ++ever_used_;
   }
   places_.insert(hash_of(added.key()), made);
   *made = {std::move(added), 0, static_cast<std::uint32_t>(fresh_.size())};

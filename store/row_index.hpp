@@ -108,6 +108,8 @@ private:
   /// Rows that went, and how many there ever were.
   std::vector<row*> free_;
   std::size_t ever_used_ = 0;
+  /// The row behind these.
+  row* unused_ = nullptr;
   mutable std::set<const row*, less> order_;
   mutable std::vector<const row*> fresh_;
   std::size_t hand_ = 0;

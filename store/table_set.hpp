@@ -9,6 +9,7 @@
 namespace glocal::store {
 
 using table_set = std::uint16_t;
+inline constexpr table_set any_table = 0xffff;
 
 [[nodiscard]] constexpr table_set set_of(table one) noexcept {
   return static_cast<table_set>(1U << static_cast<unsigned>(one));

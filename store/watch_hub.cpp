@@ -117,10 +117,9 @@ watch_record watch_hub::record_of(const slot_table::row_change& change) const {
   return {change.erased ? watch_record::kind::erase : watch_record::kind::put, slot_, change.row.version(), change.row};
 }
 
-void watch_hub::expect(table of, std::size_t changes, lines_ahead& lines) const noexcept {
-  const auto& kept = history_of(of).changes;
-  for (std::size_t i = 0; i < std::min(changes, kept.size()); ++i)
-    lines.add(kept[i].row.line());
+void watch_hub::expect(table of, lines_ahead& lines) const noexcept {
+  if (const auto& kept = history_of(of).changes; !kept.empty())
+    lines.add(&kept.back() + 1);
 }
 
 std::vector<publish_action> watch_hub::publish(std::span<slot_table::row_change> changes) {
@@ -164,11 +163,15 @@ void watch_hub::remember(slot_table::row_change change) {
 }
 
 void watch_hub::forget_oldest(history& of) {
-  const auto& oldest = of.changes.front();
-  of.bytes -= footprint(oldest);
-  history_bytes_ -= footprint(oldest);
-  of.floor = oldest.row.version();
-  of.changes.pop_front();
+  const auto count = forgotten_together(of.changes.size());
+  std::for_each_n(of.changes.begin(), count, [](const auto& change) { prefetch_line(change.row.line()); });
+  for (std::size_t i = 0; i < count; ++i) {
+    const auto& oldest = of.changes.front();
+    of.bytes -= footprint(oldest);
+    history_bytes_ -= footprint(oldest);
+    of.floor = oldest.row.version();
+    of.changes.pop_front();
+  }
 }
 
 } // namespace glocal::store

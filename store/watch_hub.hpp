@@ -37,8 +37,8 @@ public:
   [[nodiscard]] publish_action subscribe(const subscribe_event& event, const slot_table& state, revision at,
                                          revision newest);
   void unsubscribe(subscription_id id);
-  /// So many of a table will be published soon: adds those that they push out of the history.
-  void expect(table of, std::size_t changes, lines_ahead& lines) const noexcept;
+  /// Changes of a table will be published soon: adds where they are remembered.
+  void expect(table of, lines_ahead& lines) const noexcept;
   /// Remembers the changes and gives them to those who watch them. Consecutive ones for the same subscriptions share
   /// one action, and so one message and one frame; an action never mixes volatile and other tables.
   /// @param changes are moved from.

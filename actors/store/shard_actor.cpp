@@ -22,6 +22,10 @@ using spare_time_atom = caf::atom_constant<caf::atom("spareTime")>;
 /// Messages between replicas are put together up to it; one that is larger goes alone, and still fits a frame.
 constexpr std::size_t replica_frame_bytes = std::size_t{640} << 10;
 
+/// Each write to the log is followed by time for one in so many of the backups that have put something off, the longest
+/// waiting first: a slot then applies several entries at once.
+constexpr std::size_t turns_put_off = 8;
+
 std::size_t size_of(const store::slot_write& write) {
   std::size_t total = store::framing_bytes;
   for (const auto& change : write.mutations)
@@ -311,6 +315,7 @@ void shard_actor::end_turn() {
     const auto primaries = log_.primaries;
     send(around_.log, std::exchange(log_, {}));
     around_.gate->note(primaries);
+    has_written_ = true;
     log_.records.reserve(records);
     log_.payloads.reserve(bytes + bytes / 4);
   }
@@ -324,19 +329,20 @@ void shard_actor::end_turn() {
   if (applied_bytes_ >= engine_bytes || engine_waits_ >= engine_ticks)
     send_to_engine();
   // While the log waits for the rest of a group, that comes first.
-  if (!put_off_.empty() && !around_.gate->is_gathering() && !std::exchange(spare_time_comes_, true))
+  if (has_written_ && !put_off_.empty() && !around_.gate->is_gathering() && !std::exchange(spare_time_comes_, true))
     runtime::send_after_sockets(this, spare_time_atom::value);
 }
 
 void shard_actor::use_spare_time() {
-  spare_time_comes_ = false;
+  spare_time_comes_ = has_written_ = false;
   // The log's thread has just been woken, mostly for this processor: 2 to 6 % more writes of 64 clients.
   std::this_thread::yield();
-  for (auto* slot : put_off_) {
+  const auto oldest = std::span{put_off_}.first((put_off_.size() + turns_put_off - 1) / turns_put_off);
+  for (auto* slot : oldest) {
     slot->awaits_time = false;
     take(*slot, store::spare_time_event{});
   }
-  put_off_.clear();
+  put_off_.erase(put_off_.begin(), put_off_.begin() + std::ssize(oldest));
 }
 
 void shard_actor::send_to_engine() {

@@ -145,6 +145,8 @@ private:
   /// Those whose replicas have put something off.
   std::vector<held_slot*> put_off_;
   bool turn_ends_ = false, spare_time_comes_ = false, failure_told_ = false;
+  /// To the log, since there was time to spare.
+  bool has_written_ = false;
   std::string failure_;
 
   // What the turn has led to.
