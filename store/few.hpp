@@ -12,8 +12,7 @@
 
 namespace glocal::store {
 
-/// How many of the oldest go when one of `kept` has to. Each is in no cache, and to wait for 16 takes twice as long as
-/// to wait for one.
+/// How many of the oldest go when one of `kept` has to. None is in a cache: so they are waited for together.
 [[nodiscard]] constexpr std::size_t forgotten_together(std::size_t kept) noexcept {
   return std::clamp<std::size_t>(kept / 16, 1, 16);
 }
