@@ -8,6 +8,7 @@
 #include <sys/socket.h>
 
 using namespace glocal::dataplane;
+using glocal::descriptor;
 
 namespace {
 
