@@ -47,7 +47,9 @@ public:
     }
     const auto passed = spent - std::exchange(spent_, spent);
     load_ = (load_ * remembered.count() + arrived - std::exchange(arrived_, arrived)) / (remembered + passed).count();
-    const auto left = std::min(deadline_ - spent, seconds{(busy_share - arrived) / load_});
+    // Towards the end one megabyte more is all the time that was left: better a little late than the rest at once.
+    const auto to_come = std::max(busy_share - arrived, busy_share * (1 - done) / most_haste);
+    const auto left = std::min(deadline_ - spent, seconds{to_come / load_});
     if (left <= rest || done >= 1)
       return move::yield;
     allowed_ = std::min(allowed_ + (1 - done) * (passed / left), done + (1 - done) * (rest * 1.25 / left));
@@ -57,6 +59,8 @@ public:
 private:
   /// Of a full group: nobody notices so little, and so much more may come than was expected.
   static constexpr double unnoticed = 1.0 / 8, leeway = 0.15;
+  /// Times the even speed, within the leeway.
+  static constexpr double most_haste = 1.5;
   static constexpr seconds remembered{0.5};
 
   seconds deadline_{0}, spent_{0};
