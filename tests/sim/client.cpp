@@ -221,8 +221,8 @@ void client::read_next() {
 
 // --- owner ---
 
-owner::owner(cluster reach, std::size_t number)
-    : reach_{reach}, number_{number}, rate_{reach.world.rolls.real(0.95, 1.05)} {}
+owner::owner(cluster reach, std::size_t number, double timely)
+    : reach_{reach}, number_{number}, timely_{timely}, rate_{reach.world.rolls.real(0.95, 1.05)} {}
 
 duration owner::clock() const {
   return duration{static_cast<std::int64_t>(static_cast<double>(reach_.world.time.now().count()) * rate_)};
@@ -243,10 +243,10 @@ void owner::run() {
   if (stopped_)
     return;
   auto& rolls = reach_.world.rolls;
-  // Mostly in good time, sometimes at the last moment, sometimes dead for a while.
-  const auto pause = rolls.chance(0.7)   ? rolls.between(duration{500'000}, duration{1'200'000})
-                     : rolls.chance(0.8) ? rolls.between(duration{2'300'000}, duration{3'200'000})
-                                         : rolls.between(duration{4'000'000}, duration{6'000'000});
+  // In good time, or else at the last moment, or sometimes dead for a while.
+  const auto pause = rolls.chance(timely_) ? rolls.between(duration{500'000}, duration{1'200'000})
+                     : rolls.chance(0.8)   ? rolls.between(duration{2'300'000}, duration{3'200'000})
+                                           : rolls.between(duration{4'000'000}, duration{6'000'000});
   reach_.world.time.after(pause, [this] {
     if (stopped_)
       return;

@@ -63,7 +63,8 @@ private:
 
 class owner {
 public:
-  owner(cluster reach, std::size_t number);
+  /// @param timely the share of its renewals that leave in good time.
+  owner(cluster reach, std::size_t number, double timely);
 
   void run();
   void stop() { stopped_ = true; }
@@ -80,7 +81,7 @@ private:
 
   cluster reach_;
   std::size_t number_;
-  double rate_;
+  double timely_, rate_;
   std::size_t target_ = 0;
   duration valid_until_{};
   bool stopped_ = false;

@@ -23,6 +23,8 @@ std::vector<scenario> all_scenarios() {
       {"joiners",
        {fault::register_replies, fault::slow_disk, fault::slow_disk, fault::crash, fault::pause, fault::one_way,
         fault::placement}},
+      // Renewals of the last moment are still on their way to the disks when the primary's time for them is over.
+      {"leases", {fault::slow_disk, fault::slow_disk, fault::clock_jump, fault::crash}},
       // Nodes join, leave and pass the primary on while others fail.
       {"moves",
        {fault::placement, fault::placement, fault::placement, fault::crash, fault::pause, fault::partition,

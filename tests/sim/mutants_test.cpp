@@ -18,38 +18,40 @@ struct row {
   const char* what;
   /// Where it hurts soonest.
   const char* scenario;
-  /// The search begins at a seed that found it when this was written, and must find it within so many.
-  std::uint64_t from, within;
 };
 
+/// No seed is chosen for a mutant: any change of the replica makes it another run. One that few seeds find wants a
+/// scenario of its own.
+constexpr std::uint64_t most_seeds = 500;
+
 const row rows[] = {
-    {rule::every_member_commits, "1: commits with a majority", "mixed", 40, 300},
-    {rule::checked_prefix, "1: a backup acknowledges what it has not checked", "mixed", 76, 300},
-    {rule::durable_before_ack, "1: a backup acknowledges before it is durable", "mixed", 1, 300},
-    {rule::snapshot_keeps_log, "1: a snapshot takes back what was acknowledged", "full_disk", 82, 300},
-    {rule::min_isr, "2: a lone member acknowledges", "mixed", 1, 300},
-    {rule::member_takes_over, "3: a learner takes over", "mixed", 1, 300},
-    {rule::next_epoch, "3: a takeover keeps the epoch", "mixed", 1, 300},
-    {rule::noop_first, "3: a new primary serves before its no-op has committed", "mixed", 87, 300},
-    {rule::restart_is_new_epoch, "4: a restarted primary goes on in its epoch", "crash", 776, 300},
-    {rule::wiped_is_new, "4: a wiped disk is taken for the member it was", "wiped_disk", 1, 300},
-    {rule::joiner_counts_first, "5: a joiner counts only when the register has answered", "joiners", 4, 500},
-    {rule::joiner_after_noop, "5: a joiner is let in before the no-op has committed", "joiners", 260, 500},
-    {rule::unknown_is_union, "5: an unknown outcome is taken for a failure", "joiners", 3, 500},
-    {rule::confirmed_read, "6: a primary reads without asking", "mixed", 680, 300},
-    {rule::vouches_for_its_epoch, "6: a node vouches for a replica that has entered another epoch", "muted", 1, 300},
-    {rule::absent_by_primary, "6: a backup says that a flow is not there", "mixed", 1, 300},
-    {rule::timeout_is_unknown, "7: a client takes a timeout for a failure", "mixed", 3, 300},
-    {rule::expiry_names_version, "8: an expiry ends a lease that was renewed meanwhile", "mixed", 470, 300},
-    {rule::full_time_after_takeover, "8: a new primary ends leases at once", "mixed", 3, 300},
-    {rule::owner_gives_up_early, "8: an owner trusts its clock", "mixed", 120, 1000},
-    {rule::lapse_is_durable, "8: a restart brings back rows whose lease has ended", "mixed", 98, 300},
-    {rule::detector_decides_nothing, "9: a silent member no longer counts", "mixed", 8, 300},
-    {rule::register_outage_serves, "10: a primary stops while the register is down", "outage", 1, 10},
-    {rule::leaves_last, "11: a member goes before who comes for it is in sync", "placement", 1, 100},
-    {rule::passes_on_and_stays, "11: who passes the primary on is no member any more", "placement", 1, 100},
-    {rule::trims_what_is_flushed, "12: a row leaves memory before the disk has it", "mixed", 1, 100},
-    {rule::erased_stays_hidden, "12: a row that was erased comes back from the disk", "mixed", 1, 100},
+    {rule::every_member_commits, "1: commits with a majority", "joiners"},
+    {rule::checked_prefix, "1: a backup acknowledges what it has not checked", "one_way"},
+    {rule::durable_before_ack, "1: a backup acknowledges before it is durable", "mixed"},
+    {rule::snapshot_keeps_log, "1: a snapshot takes back what was acknowledged", "full_disk"},
+    {rule::min_isr, "2: a lone member acknowledges", "mixed"},
+    {rule::member_takes_over, "3: a learner takes over", "mixed"},
+    {rule::next_epoch, "3: a takeover keeps the epoch", "mixed"},
+    {rule::noop_first, "3: a new primary serves before its no-op has committed", "broken_disk"},
+    {rule::restart_is_new_epoch, "4: a restarted primary goes on in its epoch", "broken_disk"},
+    {rule::wiped_is_new, "4: a wiped disk is taken for the member it was", "wiped_disk"},
+    {rule::joiner_counts_first, "5: a joiner counts only when the register has answered", "joiners"},
+    {rule::joiner_after_noop, "5: a joiner is let in before the no-op has committed", "joiners"},
+    {rule::unknown_is_union, "5: an unknown outcome is taken for a failure", "joiners"},
+    {rule::confirmed_read, "6: a primary reads without asking", "muted"},
+    {rule::vouches_for_its_epoch, "6: a node vouches for a replica that has entered another epoch", "muted"},
+    {rule::absent_by_primary, "6: a backup says that a flow is not there", "mixed"},
+    {rule::timeout_is_unknown, "7: a client takes a timeout for a failure", "mixed"},
+    {rule::expiry_names_version, "8: an expiry ends a lease that was renewed meanwhile", "leases"},
+    {rule::full_time_after_takeover, "8: a new primary ends leases at once", "mixed"},
+    {rule::owner_gives_up_early, "8: an owner trusts its clock", "leases"},
+    {rule::lapse_is_durable, "8: a restart brings back rows whose lease has ended", "leases"},
+    {rule::detector_decides_nothing, "9: a silent member no longer counts", "mixed"},
+    {rule::register_outage_serves, "10: a primary stops while the register is down", "outage"},
+    {rule::leaves_last, "11: a member goes before who comes for it is in sync", "placement"},
+    {rule::passes_on_and_stays, "11: who passes the primary on is no member any more", "placement"},
+    {rule::trims_what_is_flushed, "12: a row leaves memory before the disk has it", "mixed"},
+    {rule::erased_stays_hidden, "12: a row that was erased comes back from the disk", "mixed"},
 };
 
 } // namespace
@@ -74,7 +76,7 @@ TEST_CASE("every rule that is broken is found out") {
   for (const auto& each : rows) {
     std::uint64_t found = 0;
     std::string how;
-    for (auto seed = each.from; seed < each.from + each.within && found == 0; ++seed) {
+    for (std::uint64_t seed = 1; seed <= most_seeds && found == 0; ++seed) {
       const auto broken = with(each.broken, seed, each.scenario);
       if (broken.empty())
         continue;
@@ -88,7 +90,7 @@ TEST_CASE("every rule that is broken is found out") {
         how = broken.front();
       }
     }
-    INFO(each.what << " survived " << each.within << " seeds of " << each.scenario << " from " << each.from);
+    INFO(each.what << " survived " << most_seeds << " seeds of " << each.scenario);
     CHECK(found != 0);
     std::printf("%s: seed %llu of %s: %s\n", each.what, static_cast<unsigned long long>(found), each.scenario,
                 how.substr(0, how.find('\n')).c_str());

@@ -140,7 +140,10 @@ world::world(const settings& what)
   for (std::size_t i = 1; i <= 4; ++i)
     clients_.push_back(std::make_unique<client>(reach, i, seen_));
   for (std::size_t i = 11; i <= 12; ++i)
-    owners_.push_back(std::make_unique<owner>(reach, i));
+    owners_.push_back(std::make_unique<owner>(reach, i, 0.7));
+  if (what_.scenario == "leases")
+    for (std::size_t i = 13; i <= 20; ++i)
+      owners_.push_back(std::make_unique<owner>(reach, i, 0));
   watchers_.push_back(std::make_unique<watcher>(reach, 21, store::table::paths, ""));
   watchers_.push_back(std::make_unique<watcher>(reach, 22, store::table::flows, "f1"));
   faults_.emplace(around_, nodes_);
