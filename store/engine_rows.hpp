@@ -19,10 +19,11 @@ namespace glocal::store {
 enum class record_type : std::uint8_t { index = 0, lease = 1, entry = 2, link = 3, tally = 4 };
 constexpr std::size_t entry_header_bytes = 16;
 
-template <class Int>
-void append_be(std::string& out, Int value) {
-  std::byte raw[sizeof value];
-  store_be(raw, value);
+template <class... Ints>
+void append_be(std::string& out, Ints... values) {
+  std::byte raw[(sizeof values + ...)];
+  auto* at = raw;
+  ((store_be(at, values), at += sizeof values), ...);
   out.append(reinterpret_cast<const char*>(raw), sizeof raw);
 }
 
@@ -31,9 +32,9 @@ Int read_be(std::string_view in) {
   return load_be<Int>(reinterpret_cast<const std::byte*>(in.data()));
 }
 
-inline void append_record_key(std::string& out, slot_id slot, record_type type) {
-  append_be(out, slot);
-  out += static_cast<char>(type);
+template <class... Ints>
+void append_record_key(std::string& out, slot_id slot, record_type type, Ints... more) {
+  append_be(out, slot, static_cast<std::uint8_t>(type), more...);
 }
 
 inline std::string record_key(slot_id slot, record_type type) {
@@ -43,8 +44,7 @@ inline std::string record_key(slot_id slot, record_type type) {
 }
 
 inline void append_entry_key(std::string& out, slot_id slot, table in, std::string_view key) {
-  append_record_key(out, slot, record_type::entry);
-  out += static_cast<char>(in);
+  append_record_key(out, slot, record_type::entry, static_cast<std::uint8_t>(in));
   out += key;
 }
 
@@ -55,10 +55,7 @@ inline std::string entry_key(slot_id slot, table in, std::string_view key) {
 }
 
 inline void append_link_key(std::string& out, slot_id slot, const lease_link& link) {
-  append_record_key(out, slot, record_type::link);
-  append_be(out, link.lease);
-  out += static_cast<char>(link.table);
-  append_be(out, link.version);
+  append_record_key(out, slot, record_type::link, link.lease, static_cast<std::uint8_t>(link.table), link.version);
 }
 
 /// The row of a change that takes a second record, write_change::link; else null.
@@ -76,8 +73,7 @@ struct write_change {
   bool operator()(const put_entry& change) const {
     const auto& row = change.entry;
     append_entry_key(key, slot, row.table(), row.key());
-    append_be(value, row.version());
-    append_be(value, row.lease());
+    append_be(value, row.version(), row.lease());
     value += row.value();
     return true;
   }
@@ -87,8 +83,7 @@ struct write_change {
   }
   bool operator()(const put_lease& change) const {
     append_lease_key(change.lease.id);
-    append_be(value, static_cast<std::uint64_t>(change.lease.ttl.count()));
-    append_be(value, change.lease.version);
+    append_be(value, static_cast<std::uint64_t>(change.lease.ttl.count()), change.lease.version);
     if (change.lease.lapsed != 0)
       append_be(value, change.lease.lapsed);
     return true;
@@ -102,11 +97,8 @@ struct write_change {
     return false;
   }
   bool operator()(const tally& change) const {
-    append_record_key(key, slot, record_type::tally);
-    append_be(key, change.lease);
-    key += static_cast<char>(change.table);
-    append_be(value, change.rows);
-    append_be(value, change.lapsed);
+    append_record_key(key, slot, record_type::tally, change.lease, static_cast<std::uint8_t>(change.table));
+    append_be(value, change.rows, change.lapsed);
     return change.rows != 0 || change.lapsed != 0;
   }
   bool link(const shared_entry& row) const {
@@ -116,17 +108,12 @@ struct write_change {
   }
 
 private:
-  void append_lease_key(lease_id lease) const {
-    append_record_key(key, slot, record_type::lease);
-    append_be(key, lease);
-  }
+  void append_lease_key(lease_id lease) const { append_record_key(key, slot, record_type::lease, lease); }
 };
 
 inline std::string position_text(revision index, const log_position& at) {
   std::string out;
-  append_be(out, index);
-  append_be(out, at.epoch);
-  append_be(out, at.index);
+  append_be(out, index, at.epoch, at.index);
   return out;
 }
 

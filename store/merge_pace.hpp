@@ -8,6 +8,7 @@
 #include <atomic>
 #include <chrono>
 #include <cstddef>
+#include <thread>
 
 namespace glocal::store {
 
@@ -26,20 +27,29 @@ public:
     if (!is_looked_up_.load(std::memory_order_relaxed)) // else all shards would write to one line
       is_looked_up_.store(true, std::memory_order_relaxed);
   }
+  /// Whether there was one lately.
+  [[nodiscard]] bool has_lookups(time_point now) noexcept {
+    if (is_looked_up_.exchange(false, std::memory_order_relaxed))
+      hastes_until_.store(now + haste, std::memory_order_relaxed);
+    return now < hastes_until_.load(std::memory_order_relaxed);
+  }
 
   /// At least 0.1 ms, and twice as long for each two files more.
   [[nodiscard]] std::chrono::nanoseconds work_between_rests(time_point now) noexcept {
-    if (is_looked_up_.exchange(false, std::memory_order_relaxed))
-      hastes_until_.store(now + haste, std::memory_order_relaxed);
     const auto files = files_.load(std::memory_order_relaxed);
-    if (files >= urgent_files || now < hastes_until_.load(std::memory_order_relaxed))
+    if (has_lookups(now) || files >= urgent_files)
       return restless;
     const auto more = files > first_files ? files - first_files : 0;
     return std::chrono::microseconds{50 * (2 + more % 2) << more / 2};
   }
+  void take_rest() {
+    rests_.fetch_add(1, std::memory_order_relaxed);
+    std::this_thread::sleep_for(rest);
+  }
+  [[nodiscard]] std::size_t rests() const noexcept { return rests_.load(std::memory_order_relaxed); }
 
 private:
-  std::atomic<std::size_t> files_{0};
+  std::atomic<std::size_t> files_{0}, rests_{0};
   std::atomic<bool> is_looked_up_{false};
   std::atomic<time_point> hastes_until_{};
 };

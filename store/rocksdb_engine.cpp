@@ -289,7 +289,8 @@ private:
     if (changes < changes_of_a_file)
       return write(writes, without_log(), place);
     const auto path = directory_ + "/next.rows";
-    auto status = write_sorted_file(*db_, path, writes, place, between);
+    const auto use = merges_->has_lookups(std::chrono::steady_clock::now()) ? file_use::lookups : file_use::merge;
+    auto status = write_sorted_file(*db_, path, use, writes, place, between);
     rocksdb::IngestExternalFileOptions how;
     how.move_files = true;
     how.write_global_seqno = false;
@@ -394,6 +395,7 @@ rocksdb::Options make_options(const std::filesystem::path& directory, std::size_
   options.compression = rocksdb::kLZ4Compression;
   options.writable_file_max_buffer_size = std::size_t{32} << 10;
   options.bytes_per_sync = std::size_t{256} << 10;
+  options.allow_fallocate = false; // 70 MiB for each file, of which the disk is told to discard the rest at once
   options.use_direct_io_for_flush_and_compaction = takes_direct_writes(*options.env, directory);
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = rocksdb::NewLRUCache(std::max(cache_bytes, least_cache_bytes));

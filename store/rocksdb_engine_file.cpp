@@ -4,6 +4,7 @@
 #include "store/engine_rows.hpp"
 
 #include <rocksdb/db.h>
+#include <rocksdb/perf_level.h>
 #include <rocksdb/sst_file_writer.h>
 #include <rocksdb/table.h>
 
@@ -24,15 +25,21 @@ rocksdb::EnvOptions file_options(const rocksdb::DB& db) {
   return out;
 }
 
-/// Each lookup asks a file that has keys of all slots, until it is merged. Its filter is one piece, which stays in
-/// memory, and is asked sooner than one in blocks.
-rocksdb::Options table_options(const rocksdb::DB& db, std::span<const slot_write> writes) {
+rocksdb::Options table_options(const rocksdb::DB& db, file_use use, std::span<const slot_write> writes) {
   auto out = db.GetOptions();
   if (std::ranges::all_of(writes, [&](const auto& each) { return each.slot == writes.front().slot; }))
     return out; // a snapshot's may never be merged
   auto table = *out.table_factory->GetOptions<rocksdb::BlockBasedTableOptions>();
-  table.index_type = rocksdb::BlockBasedTableOptions::kBinarySearch;
-  table.partition_filters = false;
+  if (use == file_use::lookups) {
+    // Each of them asks a file that has keys of all slots. A filter of one piece stays in memory, and is asked sooner
+    // than one in blocks; but it is made at the end, at once.
+    table.index_type = rocksdb::BlockBasedTableOptions::kBinarySearch;
+    table.partition_filters = false;
+  } else {
+    // For each block RocksDB clears 16 KiB for LZ4, and a merge calls the kernel. With 16 KiB it often worked for over
+    // 1 ms between two pauses.
+    table.block_size = std::size_t{8} << 10;
+  }
   out.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   return out;
 }
@@ -132,10 +139,14 @@ private:
 
   template <class Write>
   change& add(const Write& write) {
-    const auto key = keys_.size(), value = values_.size();
-    const bool is_there = write();
-    order_.push_back({0, changes_.size()});
-    return changes_.emplace_back(change{key, keys_.size() - key, value, values_.size() - value, is_there});
+    order_.emplace_back().change = changes_.size();
+    auto& added = changes_.emplace_back();
+    added.key = keys_.size();
+    added.value = values_.size();
+    added.is_there = write();
+    added.key_size = keys_.size() - added.key;
+    added.value_size = values_.size() - added.value;
+    return added;
   }
 
   /// By key, seven bytes at a time; all places of one key become its last change, which counts. Keys of flows agree in
@@ -217,9 +228,11 @@ private:
 
 } // namespace
 
-rocksdb::Status write_sorted_file(rocksdb::DB& db, const std::string& path, std::span<const slot_write> writes,
-                                  const std::function<slot_id(slot_id)>& place_of, const engine::pause& between) {
-  return sorted_file{db, table_options(db, writes), path, between}.write(writes, place_of);
+rocksdb::Status write_sorted_file(rocksdb::DB& db, const std::string& path, file_use use,
+                                  std::span<const slot_write> writes, const std::function<slot_id(slot_id)>& place_of,
+                                  const engine::pause& between) {
+  rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable); // of this thread: nobody reads what it would count
+  return sorted_file{db, table_options(db, use, writes), path, between}.write(writes, place_of);
 }
 
 } // namespace glocal::store

@@ -2,14 +2,15 @@
 
 #include "base/thread.hpp"
 
-#include <rocksdb/compaction_filter.h>
 #include <rocksdb/db.h>
 #include <rocksdb/listener.h>
 #include <rocksdb/options.h>
+#include <rocksdb/perf_level.h>
 #include <rocksdb/sst_file_manager.h>
 
 #include <algorithm>
 #include <limits>
+#include <optional>
 #include <string>
 #include <thread>
 #include <utility>
@@ -17,52 +18,51 @@
 namespace glocal::store {
 namespace {
 
-/// It keeps all records, and is only there to be called for each: RocksDB's own limiter counts what is written, and a
-/// merge of rows that change often writes little. Who waits for an answer gets the processor within some 30 us. With a
-/// low priority instead, nothing was merged while all processors were busy.
-class resting_merge final : public rocksdb::CompactionFilter {
-public:
-  explicit resting_merge(merge_pace& pace) : pace_{pace} {}
-
-  [[nodiscard]] const char* Name() const override { return "resting_merge"; }
-  bool Filter(int, const rocksdb::Slice&, const rocksdb::Slice&, std::string*, bool*) const override {
-    constexpr std::size_t records_between_looks = 16;
-    constexpr std::chrono::microseconds between_pauses{30};
-    if (++records_ % records_between_looks != 0)
-      return false;
-    const auto now = std::chrono::steady_clock::now();
-    if (now - went_on_ < between_pauses)
-      return false;
-    worked_ += now - went_on_;
-    if (worked_ < pace_.work_between_rests(now)) {
-      std::this_thread::yield();
-    } else {
-      std::this_thread::sleep_for(merge_pace::rest);
-      worked_ = {};
-    }
-    went_on_ = std::chrono::steady_clock::now();
-    return false;
-  }
-
-private:
-  merge_pace& pace_;
-  mutable std::size_t records_ = 0;
-  mutable merge_pace::time_point went_on_ = std::chrono::steady_clock::now();
-  mutable std::chrono::nanoseconds worked_{};
-};
-
-class resting_merges final : public rocksdb::CompactionFilterFactory {
+/// A merge rests, or lets others have its processor, between two blocks that it reads or writes. With a low priority
+/// instead, nothing was merged while all processors were busy. RocksDB's own limiter counts what is written, and a
+/// compaction filter is shown the records that stay: of flows that have ended, neither hears for up to 30 ms.
+class resting_merges final : public rocksdb::EventListener {
 public:
   explicit resting_merges(std::shared_ptr<merge_pace> pace) : pace_{std::move(pace)} {}
 
-  [[nodiscard]] const char* Name() const override { return "resting_merges"; }
-  std::unique_ptr<rocksdb::CompactionFilter>
-  CreateCompactionFilter(const rocksdb::CompactionFilter::Context&) override {
-    give_way_on_waking(); // from each rest and each write to the disk; this is the thread of the merge
-    return std::make_unique<resting_merge>(*pace_);
+  // Both on the thread of the merge, which does not hold the database's lock between them.
+  void OnSubcompactionBegin(const rocksdb::SubcompactionJobInfo&) override {
+    give_way_on_waking();                                // from each rest and each write to the disk
+    rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable); // it would count each comparison
+    merge_here = stretch{std::chrono::steady_clock::now(), {}};
   }
+  void OnSubcompactionCompleted(const rocksdb::SubcompactionJobInfo&) override { merge_here.reset(); }
+
+  bool ShouldBeNotifiedOnFileIO() override { return true; }
+  void OnFileReadFinish(const rocksdb::FileOperationInfo&) override { take_time(); }
+  void OnFileWriteFinish(const rocksdb::FileOperationInfo&) override { take_time(); }
 
 private:
+  /// Of work since the last rest.
+  struct stretch {
+    merge_pace::time_point went_on;
+    std::chrono::nanoseconds worked;
+  };
+  static inline thread_local std::optional<stretch> merge_here;
+
+  void take_time() {
+    constexpr std::chrono::microseconds between_pauses{30};
+    if (!merge_here)
+      return;
+    auto& [went_on, worked] = *merge_here;
+    const auto now = std::chrono::steady_clock::now();
+    if (now - went_on < between_pauses)
+      return;
+    worked += now - went_on;
+    if (worked < pace_->work_between_rests(now)) {
+      std::this_thread::yield();
+    } else {
+      pace_->take_rest();
+      worked = {};
+    }
+    went_on = std::chrono::steady_clock::now();
+  }
+
   const std::shared_ptr<merge_pace> pace_;
 };
 
@@ -113,7 +113,7 @@ void shape_levels(rocksdb::Options& options) {
 
 void plan_merges(rocksdb::Options& options, const std::shared_ptr<merge_pace>& pace) {
   shape_levels(options);
-  options.compaction_filter_factory = std::make_shared<resting_merges>(pace);
+  options.listeners.push_back(std::make_shared<resting_merges>(pace));
   const auto any_share_may_wait = std::numeric_limits<double>::infinity();
   options.sst_file_manager.reset(rocksdb::NewSstFileManager(options.env, options.info_log, {},
                                                             least_deleted_bytes_a_second, true, nullptr,

@@ -9,27 +9,59 @@
 
 using namespace glocal::store;
 
-TEST_CASE("merges hear of what makes them urgent") {
-  const temporary_directory directory;
-  const auto pace = std::make_shared<merge_pace>();
-  rocksdb::Options options;
-  options.create_if_missing = options.disable_auto_compactions = true;
-  plan_merges(options, pace);
-  rocksdb::DB* opened = nullptr;
-  REQUIRE(rocksdb::DB::Open(options, directory.path(), &opened).ok());
-  const std::shared_ptr<rocksdb::DB> db{opened};
+namespace {
 
-  SECTION("files that wait") {
+/// It merges when it is told to.
+struct paced_database {
+  paced_database() {
+    rocksdb::Options options;
+    options.create_if_missing = options.disable_auto_compactions = true;
+    plan_merges(options, pace);
+    rocksdb::DB* opened = nullptr;
+    REQUIRE(rocksdb::DB::Open(options, directory.path(), &opened).ok());
+    db.reset(opened);
+  }
+
+  /// The same changes in two slots.
+  void add_file(const std::vector<mutation>& changes, file_use use = file_use::merge) const {
     const std::string path = directory.path() / "next";
-    for (revision file = 0; file <= merge_pace::urgent_files; ++file) { // the first one goes to the last level
+    const slot_write writes[] = {{1, 1, changes}, {2, 1, changes}};
+    REQUIRE(write_sorted_file(*db, path, use, writes, std::identity{}, [](double) {}).ok());
+    REQUIRE(db->IngestExternalFile({path}, {}).ok());
+  }
+
+  const temporary_directory directory;
+  const std::shared_ptr<merge_pace> pace = std::make_shared<merge_pace>();
+  std::shared_ptr<rocksdb::DB> db;
+};
+
+} // namespace
+
+TEST_CASE_METHOD(paced_database, "merges hear of what makes them urgent") {
+  SECTION("files that wait") {
+    for (std::size_t file = 0; file <= merge_pace::urgent_files; ++file) { // the first one goes to the last level
       CHECK(pace->work_between_rests({}) != merge_pace::restless);
-      const slot_write write{1, file, {erase_entry{table::flows, "k"}}};
-      REQUIRE(write_sorted_file(*db, path, {&write, 1}, std::identity{}, [](double) {}).ok());
-      REQUIRE(db->IngestExternalFile({path}, {}).ok());
+      add_file({erase_entry{table::flows, "k"}});
     }
   }
   SECTION("a lookup") {
     CHECK_FALSE(make_stored_rows(db, pace, 1)->find(table::flows, "k"));
   }
   CHECK(pace->work_between_rests({}) == merge_pace::restless);
+}
+
+TEST_CASE_METHOD(paced_database, "a merge rests also where no row stays, and nobody else does") {
+  std::vector<mutation> begun, ended;
+  for (revision flow = 1; flow <= 30'000; ++flow) {
+    begun.emplace_back(put_entry{{table::flows, std::to_string(flow), "chain", flow, 0}});
+    ended.emplace_back(erase_entry{table::flows, std::to_string(flow)});
+  }
+  add_file(begun, GENERATE(file_use::lookups, file_use::merge));
+  const auto rows = make_stored_rows(db, std::make_shared<merge_pace>(), 1);
+  CHECK(rows->find(table::flows, "777"));
+  add_file(ended);
+  CHECK(pace->rests() == 0);
+  REQUIRE(db->CompactRange({}, nullptr, nullptr).ok());
+  CHECK(pace->rests() >= 10); // a slower machine has more
+  CHECK_FALSE(rows->find(table::flows, "777"));
 }
