@@ -2,17 +2,19 @@
 // Processor time of a process, for what an operation costs whom, and the time that the machine did not get.
 
 #include <cstdio>
+#include <filesystem>
 #include <fstream>
 #include <string>
+#include <string_view>
 
 #include <unistd.h>
 
 namespace glocal::bench {
 
-/// Of all threads of `pid` since its start, in steps of 10 ms; 0 when there is no such process.
-/// /proc/PID/schedstat would have nanoseconds, but of the first thread only.
-[[nodiscard]] inline double cpu_seconds(pid_t pid) {
-  std::ifstream stat{"/proc/" + std::to_string(pid) + "/stat"};
+/// Of the process or thread with this directory of /proc since its start, in steps of 10 ms; 0 when there is none.
+/// `schedstat` would have nanoseconds, but of a process's first thread only.
+[[nodiscard]] inline double cpu_seconds_at(const std::filesystem::path& directory) {
+  std::ifstream stat{directory / "stat"};
   std::string line;
   std::getline(stat, line);
   unsigned long long user = 0, system = 0;
@@ -22,6 +24,21 @@ namespace glocal::bench {
           2)
     return 0;
   return static_cast<double>(user + system) / static_cast<double>(::sysconf(_SC_CLK_TCK));
+}
+
+/// Of all threads of `pid`.
+[[nodiscard]] inline double cpu_seconds(pid_t pid) {
+  return cpu_seconds_at("/proc/" + std::to_string(pid));
+}
+
+/// Of those of its threads that have this name, and have not ended.
+[[nodiscard]] inline double cpu_seconds(pid_t pid, std::string_view thread) {
+  double all = 0;
+  std::error_code gone;
+  for (const auto& task : std::filesystem::directory_iterator{"/proc/" + std::to_string(pid) + "/task", gone})
+    if (std::string name; std::getline(std::ifstream{task.path() / "comm"}, name) && name == thread)
+      all += cpu_seconds_at(task);
+  return all;
 }
 
 /// Time in which a processor of a virtual machine had work and its host ran something else: "steal" of proc(5). With a

@@ -7,7 +7,9 @@ add_dependencies(bench_store glocald)
 add_test(NAME bench_store_smoke
          COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/benchmarks/prints_json.py
                  $<TARGET_FILE:bench_store> --smoke --pin --clients 8 --fail-over 1 --json)
-set_tests_properties(bench_store_smoke PROPERTIES LABELS bench TIMEOUT 120)
+add_test(NAME bench_store_churn_smoke COMMAND bench_store --smoke --op churn --only glocal --json)
+set_tests_properties(bench_store_churn_smoke PROPERTIES PASS_REGULAR_EXPRESSION "\"failures\": 0,")
+set_tests_properties(bench_store_smoke bench_store_churn_smoke PROPERTIES LABELS bench TIMEOUT 120)
 
 # Each chore has to end, with all rows there. A slot is larger than a connection's window, and than the log that is kept.
 add_test(NAME store_upkeep COMMAND bench_store --upkeep 300000 --slots 8 --nodes 4 --rate 5000 --keys 1000 --reserve 0)

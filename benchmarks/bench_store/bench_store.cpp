@@ -32,7 +32,7 @@ struct arguments {
   double seconds = 10;
   std::size_t fail_overs = 0, upkeep_rows = 0, nodes = 3, slots = 64, reserve_mib = 1024, memory_mib = 0;
   std::size_t most_peak_mib = 0;
-  bool as_json = false, smoke = false, with_leader = false, each_second = false, pinned = false;
+  bool as_json = false, smoke = false, with_leader = false, each_second = false, pinned = false, merging = false;
   std::string program;
   std::vector<std::string> only{"glocal", "bare", "etcd", "redis"}, chores = chore_names();
 };
@@ -57,6 +57,8 @@ json row_of(const load_result& result) {
               {"failures", result.failures}});
   for (const auto& [who, time] : result.cpu_us_per_op)
     row["cpu_us_per_op"][who] = time;
+  for (const auto& [thread, time] : result.thread_cpu_us_per_op)
+    row["thread_cpu_us_per_op"][thread] = time;
   if (result.stolen_share)
     row["stolen_share"] = *result.stolen_share;
   return row;
@@ -93,6 +95,13 @@ std::string number(const json& value, const char* format) {
   return text;
 }
 
+void print_times(const char* title, const json& times) {
+  std::printf("%s", title);
+  for (const auto& [who, time] : times.items())
+    std::printf("  %s %.2f", who.c_str(), time.get<double>());
+  std::printf("\n");
+}
+
 void print_table(const json& rows) {
   std::printf("%-16s %12s %10s %10s %10s %10s %10s\n", "", "ops/s", "p50 us", "p99 us", "p99.9 us", "max us", "failed");
   for (const auto& row : rows)
@@ -112,10 +121,9 @@ void print_table(const json& rows) {
                   number(row["p99"], "%.2f").c_str(), number(row["p999"], "%.2f").c_str());
   for (const auto& row : rows)
     if (row["row"] == "load" && row.contains("cpu_us_per_op")) {
-      std::printf("CPU us per operation:");
-      for (const auto& [who, time] : row["cpu_us_per_op"].items())
-        std::printf("  %s %.2f", who.c_str(), time.get<double>());
-      std::printf("\n");
+      print_times("CPU us per operation:", row["cpu_us_per_op"]);
+      if (row.contains("thread_cpu_us_per_op"))
+        print_times("  of a node's, beside its workers:", row["thread_cpu_us_per_op"]);
     }
   for (const auto& row : rows)
     if (row.contains("stolen_share"))
@@ -164,6 +172,8 @@ void run_upkeep(const arguments& given, json& rows) {
 }
 
 void run(const arguments& given, json& rows) {
+  if (given.merging && given.plan.op == operation::get)
+    throw std::runtime_error{"reads make nothing to merge; give --merging an --op that writes"};
   if (given.upkeep_rows > 0)
     return run_upkeep(given, rows);
   // First: a disk that discards what a store's files had keeps syncs waiting for a while.
@@ -178,6 +188,11 @@ void run(const arguments& given, json& rows) {
                                    .reserve_mib = given.reserve_mib,
                                    .pinned = given.pinned}};
     cluster.await_whole(60s);
+    load_keys(cluster, given.plan);
+    if (given.merging) {
+      std::cerr << "bench_store: writing until the first merge begins: a minute at 75,000 rows a second\n";
+      run_until_merging(cluster, given.plan);
+    }
     ours = run_store(cluster, given.plan);
     rows.push_back(row_of(ours));
     if (given.each_second)
@@ -229,17 +244,21 @@ int main(int argc, char** argv) {
                "Examples:\n  bench_store --op put_if_absent --clients 1024 --seconds 10 --json\n"
                "  bench_store --op get --only glocal\n  bench_store --only none --fail-over 5 --clients 64\n"
                "  bench_store --clients 64 --only glocal,bare\n"
+               "  bench_store --op churn --keys 1000000 --rate 65000 --merging --seconds 60 --only glocal\n"
                "  bench_store --upkeep 4000000 --rate 20000 --chores restart,wipe\n"
                "  bench_store --upkeep 20000000 --memory 256 --rate 5000"};
   arguments given;
   std::error_code failure;
   given.program = (std::filesystem::read_symlink("/proc/self/exe", failure).parent_path() / "../../tools/glocald")
                       .lexically_normal();
-  app.add_option("--op", given.plan.op, "put_if_absent, put, get or watch (puts; times are from put to delivery)")
+  app.add_option("--op", given.plan.op,
+                 "put_if_absent, put, get, watch (puts; times are from put to delivery) or churn (flows on a lease "
+                 "begin and end in turn)")
       ->transform(CLI::CheckedTransformer(std::map<std::string, operation>{{"put_if_absent", operation::put_if_absent},
                                                                            {"put", operation::put},
                                                                            {"get", operation::get},
-                                                                           {"watch", operation::watch}}))
+                                                                           {"watch", operation::watch},
+                                                                           {"churn", operation::churn}}))
       ->option_text("OP");
   app.add_option("--clients", given.plan.clients, "Requests under way at once")
       ->capture_default_str()
@@ -252,7 +271,9 @@ int main(int argc, char** argv) {
       ->capture_default_str();
   app.add_option("--seconds", given.seconds, "Of each load")->capture_default_str()->check(CLI::Range(0.1, 3600.0));
   app.add_option("--value-bytes", given.plan.value_bytes)->capture_default_str()->check(CLI::Range(1, 65536));
-  app.add_option("--keys", given.plan.keys, "Of put, get and watch")->capture_default_str();
+  app.add_option("--keys", given.plan.keys, "Of put, get and watch; of churn: flows at a time")
+      ->capture_default_str()
+      ->check(CLI::PositiveNumber);
   app.add_option("--slots", given.slots)
       ->capture_default_str()
       ->check(CLI::Range(std::size_t{1}, store::limits::slots));
@@ -288,6 +309,9 @@ int main(int argc, char** argv) {
       ->delimiter(',');
   app.add_option("--glocald", given.program, "The node's program")->capture_default_str();
   app.add_flag("--pin", given.pinned, "Deal the processors out to glocal's client and nodes (cpu_set)");
+  app.add_flag("--merging", given.merging,
+               "Measure glocal only when the load has made RocksDB begin a merge (compaction)")
+      ->excludes(upkeep);
   app.add_flag("--each-second", given.each_second, "Also the requests of each second of glocal's: when it was slow");
   app.add_flag("--json", given.as_json, "Print JSON instead of a table");
   app.add_flag("--smoke", given.smoke, "Little of everything: only to see that it runs");
@@ -313,6 +337,7 @@ int main(int argc, char** argv) {
     std::cout << json{{"clients", given.plan.clients},
                       {"batch", given.plan.batch},
                       {"pinned", given.pinned},
+                      {"merging", given.merging},
                       {"rows", rows}}
                      .dump(2)
               << '\n';

@@ -11,7 +11,14 @@
 
 namespace glocal::bench {
 
-enum class operation : std::uint8_t { put_if_absent, put, get, watch };
+enum class operation : std::uint8_t {
+  put_if_absent,
+  put,
+  get,
+  watch,
+  /// What edges do: flows on a lease, of which the oldest is erased for each that is put.
+  churn,
+};
 
 struct load_plan {
   operation op = operation::put_if_absent;
@@ -24,7 +31,7 @@ struct load_plan {
   static constexpr std::chrono::milliseconds pace{1};
   std::chrono::milliseconds time{10'000};
   std::size_t value_bytes = 100;
-  /// Keys that are put over again and got: few enough to be loaded at once.
+  /// Keys that are put over again and got: few enough to be loaded at once. Of churn: flows at a time.
   std::size_t keys = 100'000;
 };
 
@@ -42,6 +49,8 @@ struct load_result {
   std::uint64_t operations = 0, failures = 0;
   /// CPU time an operation took, by who took it; empty where it is not known.
   std::vector<std::pair<std::string, double>> cpu_us_per_op;
+  /// Of a store node's, what the threads beside its workers took: the mean of all nodes.
+  std::vector<std::pair<std::string, double>> thread_cpu_us_per_op;
   /// Of glocal alone.
   std::vector<load_second> seconds;
   /// stolen_time::share, where it was looked at.

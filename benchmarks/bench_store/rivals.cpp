@@ -45,6 +45,7 @@ request request_of(const load_plan& plan, std::uint64_t n, const std::string& va
   }
   case operation::put:
   case operation::watch:
+  case operation::churn:
     return {"/v3/kv/put", R"({"key":")" + key_of(n % plan.keys) + R"(","value":")" + value + R"("})"};
   case operation::get: return {"/v3/kv/range", R"({"key":")" + key_of(n % plan.keys) + R"("})"};
   }
@@ -71,6 +72,10 @@ load_result run_etcd(const load_plan& plan) {
   out.name = "etcd";
   if (plan.op == operation::watch) {
     out.refused = "watches are not compared";
+    return out;
+  }
+  if (plan.op == operation::churn) {
+    out.refused = "churn is measured of glocal alone";
     return out;
   }
   const test::etcd_cluster cluster;
@@ -141,6 +146,10 @@ load_result run_redis(const load_plan& plan) {
   out.name = "redis";
   if (plan.op == operation::watch) {
     out.refused = "watches are not compared";
+    return out;
+  }
+  if (plan.op == operation::churn) {
+    out.refused = "churn is measured of glocal alone";
     return out;
   }
   if (::access("/usr/bin/redis-server", X_OK) != 0 || ::access("/usr/bin/redis-benchmark", X_OK) != 0) {

@@ -26,7 +26,19 @@ using store::table;
 constexpr auto deadline = 20s;
 
 /// Keys of earlier loads are there: each begins with a number nobody had.
-std::atomic<std::uint64_t> fresh_key{std::uint64_t{1} << 40};
+constexpr auto first_fresh_key = std::uint64_t{1} << 40;
+std::atomic<std::uint64_t> fresh_key{first_fresh_key};
+
+constexpr store::lease_id churn_lease = 2;
+constexpr auto merge_thread = "rocksdb:low";
+
+/// Operation `n` of all loads: flows begin until there are `plan.keys`; from then on one begins and one ends in turn.
+store::operation churn(std::uint64_t n, const load_plan& plan) {
+  const auto later = n - std::min<std::uint64_t>(n, plan.keys);
+  if (later % 2 == 1)
+    return store::erase_op{table::flows, key_of(later / 2), std::nullopt};
+  return store::put_if_absent_op{table::flows, key_of(n - later / 2), value_of(n, plan.value_bytes), churn_lease};
+}
 
 std::uint64_t nanoseconds(clock::duration span) {
   return static_cast<std::uint64_t>(span.count());
@@ -62,9 +74,12 @@ public:
     out_->first_key = fresh_key;
     if (plan_.op == operation::watch)
       watch();
+    else if (plan_.op == operation::churn)
+      keep_lease();
     else
       begin_all();
-    return caf::message_handler{[this](runtime::tick_atom) { pace(); }}.or_else(store_.handler());
+    return caf::message_handler{[this](runtime::tick_atom) { pace(); }, [this](runtime::wake_atom) { keep_lease(); }}
+        .or_else(store_.handler());
   }
 
 private:
@@ -76,6 +91,15 @@ private:
       go_on(client, due_);
     if (plan_.rate > 0)
       pace();
+  }
+
+  /// With an edge's times. The load begins after the first answer; without a lease its writes count as failures.
+  void keep_lease() {
+    delayed_send(this, 3s, runtime::wake_atom_v);
+    store_.grant_lease(churn_lease, 10s, [this](const auto&) {
+      if (until_ == clock::time_point{})
+        begin_all();
+    });
   }
 
   [[nodiscard]] bool is_over(clock::time_point now) const { return now >= until_ || out_->is_over; }
@@ -133,6 +157,7 @@ private:
         operations.push_back(store::put_op{table::paths, key_of(n % plan_.keys), value_of(n, plan_.value_bytes), 0});
         break;
       case operation::get: operations.push_back(store::get_op{table::paths, key_of(n % plan_.keys)}); break;
+      case operation::churn: operations.push_back(churn(n - first_fresh_key, plan_)); break;
       case operation::watch: {
         const std::int64_t sent = clock::now().time_since_epoch().count();
         operations.push_back(store::put_op{table::paths, key_of(n % plan_.keys),
@@ -146,7 +171,7 @@ private:
       const auto came = clock::now();
       if (plan_.op != operation::watch)
         record(now, came);
-      if (!results) {
+      if (!results || std::ranges::count(*results, store::op_code::no_such_lease, &store::op_result::code) > 0) {
         out_->failures += plan_.batch;
       } else {
         out_->operations += results->size();
@@ -253,6 +278,34 @@ load_result result_of(const loader::shared& load) {
   return out;
 }
 
+using cpu_times = std::vector<std::pair<std::string, double>>;
+
+cpu_times seconds_of_processes(test::store_processes& cluster) {
+  cpu_times out{{"client", cpu_seconds(::getpid())}};
+  for (std::size_t i = 0; i < cluster.size(); ++i)
+    out.emplace_back("s" + std::to_string(i + 1), cpu_seconds(cluster.at(i).pid()));
+  return out;
+}
+
+double mean_seconds(test::store_processes& cluster, std::string_view thread) {
+  double all = 0;
+  for (std::size_t i = 0; i < cluster.size(); ++i)
+    all += cpu_seconds(cluster.at(i).pid(), thread);
+  return all / static_cast<double>(cluster.size());
+}
+
+cpu_times seconds_of_threads(test::store_processes& cluster) {
+  return {{"log", mean_seconds(cluster, "store/log")},
+          {"engine", mean_seconds(cluster, "store/engine")},
+          {"merges", mean_seconds(cluster, merge_thread)}};
+}
+
+cpu_times microseconds_each(const cpu_times& before, cpu_times after, std::uint64_t operations) {
+  for (std::size_t i = 0; i < after.size(); ++i)
+    after[i].second = (after[i].second - before[i].second) * 1e6 / static_cast<double>(operations);
+  return after;
+}
+
 } // namespace
 
 std::uint64_t sweep(test::store_processes& cluster, std::size_t count,
@@ -264,7 +317,7 @@ std::uint64_t sweep(test::store_processes& cluster, std::size_t count,
 }
 
 void load_keys(test::store_processes& cluster, const load_plan& plan) {
-  if (plan.op == operation::put_if_absent)
+  if (plan.op == operation::put_if_absent || plan.op == operation::churn)
     return;
   const auto missed = sweep(cluster, plan.keys, [&](std::size_t n) {
     return store::put_op{table::paths, key_of(n), value_of(n, plan.value_bytes), 0};
@@ -286,15 +339,16 @@ load_result run_during(test::store_processes& cluster, load_plan plan, const std
   return result_of(*shared);
 }
 
+void run_until_merging(test::store_processes& cluster, const load_plan& plan) {
+  constexpr double noticed_seconds = 0.03;
+  (void)run_during(cluster, plan, [&] {
+    cluster.await(1200s, "no merge has begun; give it more or larger writes",
+                  [&] { return mean_seconds(cluster, merge_thread) >= noticed_seconds; });
+  });
+}
+
 load_result run_store(test::store_processes& cluster, const load_plan& plan) {
-  load_keys(cluster, plan);
-  std::vector<std::pair<std::string, pid_t>> processes{{"client", ::getpid()}};
-  for (std::size_t i = 0; i < cluster.size(); ++i)
-    processes.emplace_back("s" + std::to_string(i + 1), cluster.at(i).pid());
-  std::vector<double> cpu;
-  cpu.reserve(processes.size());
-  for (const auto& [name, pid] : processes)
-    cpu.push_back(cpu_seconds(pid));
+  const auto processes = seconds_of_processes(cluster), threads = seconds_of_threads(cluster);
   const stolen_time stolen;
   const auto shared = std::make_shared<loader::shared>();
   auto done = shared->done.get_future();
@@ -302,9 +356,8 @@ load_result run_store(test::store_processes& cluster, const load_plan& plan) {
   done.wait();
   auto out = result_of(*shared);
   out.stolen_share = stolen.share();
-  const auto operations = static_cast<double>(out.operations);
-  for (std::size_t i = 0; i < processes.size(); ++i)
-    out.cpu_us_per_op.emplace_back(processes[i].first, (cpu_seconds(processes[i].second) - cpu[i]) * 1e6 / operations);
+  out.cpu_us_per_op = microseconds_each(processes, seconds_of_processes(cluster), out.operations);
+  out.thread_cpu_us_per_op = microseconds_each(threads, seconds_of_threads(cluster), out.operations);
   return out;
 }
 

@@ -16,7 +16,10 @@ void load_keys(test::store_processes& cluster, const load_plan& plan);
 /// Does `plan` for as long as `chore` takes.
 [[nodiscard]] load_result run_during(test::store_processes& cluster, load_plan plan,
                                      const std::function<void()>& chore);
-/// Loads the keys that `plan` wants there, then does it.
+/// Runs the load until RocksDB merges its files, which a new store's does after some 900 MB of rows.
+void run_until_merging(test::store_processes& cluster, const load_plan& plan);
+
+/// Does `plan`, and says what that cost whom. REQUIRES: load_keys.
 [[nodiscard]] load_result run_store(test::store_processes& cluster, const load_plan& plan);
 
 struct fail_over_result {
