@@ -5,6 +5,7 @@
 #include "node/yaml_reader.hpp"
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 namespace glocal::node {
@@ -170,7 +171,7 @@ private:
       report_.error(v, quoted(v.text) + " is no number of processors", "write 2 or 0.25; 0.001 to 1024");
       return;
     }
-    out = static_cast<std::uint32_t>(read * 1000 + 0.5);
+    out = static_cast<std::uint32_t>(std::lround(read * 1000));
   }
 
   void service(const value& v, model::service& out) {

@@ -95,7 +95,7 @@ struct tls_world {
   }
 
   /// A node of cluster `lab` with a parrot. @param certificate null: without TLS.
-  tcp_transport node(const std::string& name, std::shared_ptr<const tls_context> certificate,
+  tcp_transport node(const std::string& name, const std::shared_ptr<const tls_context>& certificate,
                      std::uint16_t peer_port = 0, const std::string& peer = "b", std::uint16_t port = 0,
                      std::uint64_t incarnation = 1, transport_limits limits = quick_tls()) {
     tcp_transport_options options{.self = {name, "lab", incarnation},
@@ -207,6 +207,7 @@ TEST_CASE("bodies of any size cross TLS, many at once from several threads") {
   for (const std::size_t size : {std::size_t{16}, std::size_t{16384}, std::size_t{100'000}, max_body_bytes})
     CHECK(w.echoes(a, "b", size, 1));
   std::vector<std::thread> asking;
+  asking.reserve(8);
   std::atomic<int> right{0};
   for (int t = 0; t < 8; ++t)
     asking.emplace_back([&, t] {

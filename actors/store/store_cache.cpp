@@ -9,7 +9,6 @@ namespace glocal::actors {
 
 namespace messages = store_messages;
 using store::get_op;
-using store::op_result;
 
 namespace {
 
@@ -36,16 +35,16 @@ caf::behavior store_cache::make_behavior() {
       },
       [this](messages::execute_all& request) {
         auto& calls = request.calls;
-        const auto passed =
-            std::ranges::stable_partition(calls, [](const auto& each) { return has_cached(each.operations); });
-        for (auto call = calls.begin(); call != passed.begin(); ++call)
+        const auto passed = std::stable_partition(calls.begin(), calls.end(),
+                                                  [](const auto& each) { return has_cached(each.operations); });
+        for (auto call = calls.begin(); call != passed; ++call)
           execute(std::move(call->operations), request.within,
                   [this, who = request.caller, id = call->id](store::batch_reply reply) {
                     messages::executed_all done;
                     done.replies.push_back({id, std::move(reply)});
                     send(who, std::move(done));
                   });
-        calls.erase(calls.begin(), passed.begin());
+        calls.erase(calls.begin(), passed);
         auto promise = make_response_promise();
         if (calls.empty())
           promise.deliver(caf::unit);
@@ -67,7 +66,7 @@ bool store_cache::has_cached(const store::batch& operations) {
          !store::check(operations);
 }
 
-void store_cache::execute(store::batch operations, std::chrono::milliseconds within, reply_callback done) {
+void store_cache::execute(store::batch operations, std::chrono::milliseconds within, const reply_callback& done) {
   const auto is_cached = [](const store::operation& op) { return store::may_be_cached(table_of(op)); };
   passed_batch passed;
   const bool only_reads =
@@ -85,10 +84,10 @@ void store_cache::execute(store::batch operations, std::chrono::milliseconds wit
     passed.places.push_back(i);
     passed.operations.push_back(std::move(op));
   }
-  pass(std::move(passed), within, std::move(done));
+  pass(std::move(passed), within, done);
 }
 
-void store_cache::pass(passed_batch passed, std::chrono::milliseconds within, reply_callback done) {
+void store_cache::pass(passed_batch passed, std::chrono::milliseconds within, const reply_callback& done) {
   if (passed.operations.empty())
     return done(std::move(passed.results));
   passed.reads.resize(passed.operations.size());

@@ -18,8 +18,6 @@ using rows = std::map<std::string, std::string>;
 
 namespace {
 
-constexpr auto deadline = store_cluster::deadline;
-
 struct faulty_cluster : store_cluster {
   using store_cluster::store_cluster;
 
@@ -30,7 +28,7 @@ struct faulty_cluster : store_cluster {
   std::optional<store_error> lease(store::lease_action action, store::lease_id id,
                                    std::chrono::milliseconds ttl = 10s) {
     std::optional<expected<void, store_error>> out;
-    const auto done = [&](expected<void, store_error> result) { out = std::move(result); };
+    const auto done = [&](expected<void, store_error> result) { out = result; };
     if (action == store::lease_action::grant)
       user->grant_lease(id, ttl, done);
     else
@@ -42,7 +40,7 @@ struct faulty_cluster : store_cluster {
     return *out ? std::nullopt : std::optional{out->error()};
   }
   /// Loses frames of `kind` from `from` to `to` until the returned counter is used up.
-  std::shared_ptr<int> lose(std::string from, std::string to, frame_kind kind, int count) {
+  std::shared_ptr<int> lose(const std::string& from, const std::string& to, frame_kind kind, int count) {
     auto left = std::make_shared<int>(count);
     sim.network().set_faults([=](const runtime::frame_event& frame) -> runtime::frame_verdict {
       if (frame.from != from || frame.to != to || frame.kind != static_cast<std::uint16_t>(kind) || *left == 0)

@@ -89,7 +89,7 @@ TEST_CASE_METHOD(small_memory, "keys leave memory too, and their rows still go w
     store::batch some;
     while (some.size() < 100)
       some.push_back(store::put_if_absent_op{table::flows, key(i + some.size()), "", lease});
-    REQUIRE(probe.execute(std::move(some)));
+    REQUIRE(probe.execute(some));
   }
   sim.advance(engine_actor::flush_after + 10s);
   CHECK(sum("store shard", "memory_bytes") <= 3 * memory_bytes);

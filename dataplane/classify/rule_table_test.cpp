@@ -286,6 +286,7 @@ TEST_CASE("readers see all of a transaction or nothing of it") {
     REQUIRE(readers.back()->count_rules());
   }
   std::vector<std::thread> threads;
+  threads.reserve(readers.size());
   for (auto& reader : readers)
     threads.emplace_back([&, reader = reader.get()] {
       std::array<packed_v4, rules> packets;

@@ -137,7 +137,7 @@ private:
     const auto now = read();
     auto changes = changes_of(text, file, config_, now);
     if (changes)
-      return dry_run ? answer(*changes, false, now) : write(std::move(*changes), now);
+      return dry_run ? answer(*changes, false, now) : write(*changes, now);
     ordered_json out{
         {"error", file + " is not sound; nothing was changed"}, {"code", "invalid"}, {"errors", ordered_json::array()}};
     for (const auto& wrong : changes.error())

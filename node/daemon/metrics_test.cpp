@@ -158,10 +158,10 @@ TEST_CASE("metrics are what the node counts") {
            "glocal_store_slot_keys{node=\"n1\",slot=\"17\"} 4\n",
            "glocal_edge_flows_capacity{node=\"n1\"} 1000\n",
            "glocal_edge_flows_removed_total{node=\"n1\",reason=\"closed\"} 3\n",
-           "glocal_path_packets_total{node=\"n1\",service=\"web\",path=\"000500\",chain=\"fw-1 > opt-2\","
-           "direction=\"forward\"} 11\n",
-           "glocal_path_bytes_total{node=\"n1\",service=\"web\",path=\"000500\",chain=\"fw-1 > opt-2\","
-           "direction=\"reverse\"} 1200\n",
+           ("glocal_path_packets_total{node=\"n1\",service=\"web\",path=\"000500\",chain=\"fw-1 > opt-2\","
+            "direction=\"forward\"} 11\n"),
+           ("glocal_path_bytes_total{node=\"n1\",service=\"web\",path=\"000500\",chain=\"fw-1 > opt-2\","
+            "direction=\"reverse\"} 1200\n"),
            "glocal_path_flows{node=\"n1\",service=\"web\",path=\"000500\",chain=\"fw-1 > opt-2\"} 2\n",
            "glocal_path_folded_total{node=\"n1\"} 0\n",
            "glocal_store_slot_operations_total{node=\"n1\",slot=\"17\",kind=\"put\"} 2\n",
@@ -175,8 +175,8 @@ TEST_CASE("metrics are what the node counts") {
            "glocal_store_cache_live{node=\"n1\",table=\"paths\"} 1\n",
            "glocal_store_cache_entries{node=\"n1\"} 3\n",
            "glocal_store_client_latency_seconds{node=\"n1\",quantile=\"0.5\"} 0.00025\n",
-           "glocal_transport_messages_total{node=\"n1\",peer=\"n2\",kind=\"store.batch_request\",direction=\"out\"} "
-           "2\n",
+           ("glocal_transport_messages_total{node=\"n1\",peer=\"n2\",kind=\"store.batch_request\",direction=\"out\"} "
+            "2\n"),
            "glocal_actor_restarts_total{node=\"n1\",actor=\"edge/n1/service/web\"} 1\n",
            "glocal_dead_letters_total{node=\"n1\",from=\"@n2\",to=\"ghost\",kind=\"store.batch_request\"} 6\n",
            "glocal_dead_letters_total{node=\"n1\",from=\"-\",to=\"edge/n1/service/web\",kind=\"tick\"} 1\n",

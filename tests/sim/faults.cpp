@@ -86,7 +86,7 @@ void faults::disconnect(std::size_t one, std::size_t other) {
   for (const auto& [from, to] : {std::pair{one, other}, std::pair{other, one}})
     if (rolls.chance(0.8))
       world_.time.after(rolls.between(duration{100}, duration{20'000}),
-                        [this, from, to] { nodes_[to]->lose(nodes_[from]->name()); });
+                        [this, from = from, to = to] { nodes_[to]->lose(nodes_[from]->name()); });
 }
 
 void faults::crash(std::size_t which, bool wiped) {
