@@ -25,8 +25,8 @@ using store::table;
 
 constexpr auto deadline = 20s;
 
-/// Keys of earlier loads are there: each begins with a number nobody had.
 constexpr auto first_fresh_key = std::uint64_t{1} << 40;
+/// Keys of earlier loads are there: each begins with a number nobody had.
 std::atomic<std::uint64_t> fresh_key{first_fresh_key};
 
 constexpr store::lease_id churn_lease = 2;
