@@ -69,7 +69,8 @@ struct tally {
   }
 };
 
-/// Opens watches at the node, and counts what it is told.
+/// Opens watches at the node with its first tick, and counts what it is told. Unlike a store_client it does not ask
+/// again for what was lost.
 class watchers final : public runtime::observed_actor {
 public:
   watchers(caf::actor_config& config, runtime::transport transport, std::vector<store::watch_request> wanted,
@@ -78,24 +79,30 @@ public:
         transport_{std::move(transport)}, wanted_{std::move(wanted)}, told_{told}, opened_{opened} {}
 
   caf::behavior make_behavior() override {
-    for (std::size_t i = 0; i < std::min(most_under_way, wanted_.size()); ++i)
-      open_next();
-    return {[this](runtime::wire_cast_atom, const std::string&, const runtime::wire_message& message) {
-      ++told_.frames;
-      told_.bytes += message.view().size();
-      if (static_cast<store::frame_kind>(message.kind) == store::frame_kind::watch_progress) {
-        ++told_.marks;
-        return;
-      }
-      const auto began = processor_seconds(CLOCK_THREAD_CPUTIME_ID);
-      if (const auto events = store::decode_watch_events(message.view()))
-        told_.rows += static_cast<std::uint64_t>(
-            std::ranges::count_if(events->records, [](const auto& each) { return !each.entry.key.empty(); }));
-      told_.seconds += processor_seconds(CLOCK_THREAD_CPUTIME_ID) - began;
-    }};
+    return {
+        [this](runtime::tick_atom) {
+          for (std::size_t i = 0; i < std::min(most_under_way, wanted_.size()); ++i)
+            open_next();
+        },
+        [this](runtime::wire_cast_atom, const std::string&, const runtime::wire_message& message) { count(message); },
+    };
   }
 
 private:
+  void count(const runtime::wire_message& message) {
+    ++told_.frames;
+    told_.bytes += message.view().size();
+    if (static_cast<store::frame_kind>(message.kind) == store::frame_kind::watch_progress) {
+      ++told_.marks;
+      return;
+    }
+    const auto began = processor_seconds(CLOCK_THREAD_CPUTIME_ID);
+    if (const auto events = store::decode_watch_events(message.view()))
+      told_.rows += static_cast<std::uint64_t>(
+          std::ranges::count_if(events->records, [](const auto& each) { return !each.entry.key.empty(); }));
+    told_.seconds += processor_seconds(CLOCK_THREAD_CPUTIME_ID) - began;
+  }
+
   void open_next() {
     if (next_ == wanted_.size())
       return;
@@ -201,6 +208,7 @@ public:
   void watch(std::vector<store::watch_request> wanted) {
     std::promise<void> opened;
     add(edges_, store_client_name, system_.spawn<watchers>(edges_, std::move(wanted), told, opened));
+    caf::anon_send(actors_.back(), runtime::tick_atom_v); // not before it has its name: rows sent to none are lost
     await(opened);
   }
   [[nodiscard]] static std::string key(std::size_t row) { return "a key of 24 bytes " + std::to_string(100'000 + row); }
