@@ -147,6 +147,8 @@ void replica::persist(entry_ref entry) {
 void replica::flush_writes() {
   if (unwritten_.empty() && !truncate_)
     return;
+  if (writes_.empty())
+    wrote_ = time_;
   const auto write = next_write_++;
   writes_.push_back({write, log_.last().index});
   out_.emplace_back(write_action{write, std::exchange(truncate_, {}), std::exchange(unwritten_, {})});
@@ -154,6 +156,7 @@ void replica::flush_writes() {
 
 void replica::on(written_event& event) {
   const auto before = durable_;
+  wrote_ = time_;
   for (; !writes_.empty() && writes_.front().write <= event.write; writes_.pop_front())
     durable_ = std::max(durable_, writes_.front().last);
   acknowledged_ = true;

@@ -203,6 +203,7 @@ private:
   void tick_primary();
   void tick_leases();
   void consider_change();
+  bool resign_if_stalled(slot_view& wanted) const;
   void drop_members(slot_view& wanted) const;
   [[nodiscard]] bool should_hold(const node_name& node) const;
   [[nodiscard]] bool is_in_place() const;
@@ -328,6 +329,8 @@ private:
     log_index last = 0;
   };
   few_queue<write_under_way> writes_;
+  /// When the disk last finished one of them, or had none to do.
+  duration wrote_{};
   entry_list unwritten_;
   std::optional<log_index> truncate_;
   few_queue<pending_write> pending_;

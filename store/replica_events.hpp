@@ -19,7 +19,8 @@ struct replica_options {
 
   // Failure detection: only for liveness. The driver adds its own jitter to take_over_after.
   std::chrono::milliseconds heartbeat{50};
-  /// A member silent, or making no progress, for so long is dropped while min_isr others are left ...
+  /// A member silent, or making no progress, for so long is dropped while min_isr others are left (a primary whose own
+  /// disk makes none resigns) ...
   std::chrono::milliseconds drop_after{600};
   /// ... else after so long: a primary that is cut off from all others must not shrink the slot to itself before they
   /// had the time to elect one of them.

@@ -90,6 +90,8 @@ public:
   std::map<request_id, store_error> refusals;
   std::map<request_id, std::optional<node_name>> redirects;
   std::vector<watch_record> records;
+  /// The number of what each node gave its disk last.
+  std::map<node_name, std::uint64_t> last_writes;
   std::size_t snapshots = 0, staged_parts = 0, messages = 0, most_leases_in_a_part = 0;
   /// What is sent to this node arrives after the next tick.
   node_name far;
@@ -115,6 +117,7 @@ private:
     return std::find(silent.begin(), silent.end(), name) != silent.end();
   }
   void written(const node_name& by, std::uint64_t write) {
+    last_writes[by] = write;
     if (std::find(slow.begin(), slow.end(), by) == slow.end())
       todo_.emplace_back([this, by, write] { feed(by, written_event{write}); });
   }

@@ -4,6 +4,7 @@
 #include "store/rules.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace glocal::store {
@@ -170,11 +171,38 @@ void replica::consider_change() {
     return;
   }
   auto wanted = view_->view;
+  if (resign_if_stalled(wanted))
+    return propose_view(std::move(wanted));
   drop_members(wanted);
   if (wanted == view_->view && !add_learner(wanted))
     leave_placement(wanted);
   if (wanted != view_->view)
     propose_view(std::move(wanted));
+}
+
+/// Nothing commits without the primary's disk, and nobody takes over from one that is heard. So it registers the view
+/// that a member would who took over (rule 3); that one finds itself named there, and takes an epoch of its own (rule
+/// 4). Only where enough others get further: to a disk that all share, or with one member left, it would gain nothing.
+bool replica::resign_if_stalled(slot_view& wanted) const {
+  if (writes_.empty() || since(wrote_) < options_.drop_after)
+    return false;
+  std::vector<member> able;
+  std::ranges::copy_if(view_->view.members, std::back_inserter(able), [&](const member& who) {
+    if (who == self_)
+      return false;
+    const auto& known = peers_.at(who);
+    // Half: a disk that stopped together with ours may have got a moment further.
+    return known.match > durable_ && !known.replaced && since(known.progressed) < options_.drop_after / 2;
+  });
+  if (able.empty() || able.size() < options_.min_isr)
+    return false;
+  // By the ring's order, so that the slots of one node go to all others.
+  const auto& desired = placement_.desired;
+  const auto rank = [&](const member& who) { return std::find(desired.begin(), desired.end(), who.node); };
+  ++wanted.epoch;
+  wanted.primary = std::ranges::min(able, {}, rank);
+  std::erase(wanted.members, self_);
+  return true;
 }
 
 void replica::drop_members(slot_view& wanted) const {

@@ -89,6 +89,52 @@ TEST_CASE("a write is acknowledged when every member has it durable, not before"
   CHECK(subject.answer()->front().ok());
 }
 
+TEST_CASE("a primary whose disk hangs gives its place to a member, where the others can go on without it") {
+  auto subject = whole_group();
+  subject.place({"a", "c", "b"});
+  const auto hang = [&](std::vector<node_name> disks) {
+    subject.slow = std::move(disks);
+    CHECK(subject.ask("a", put("k", "v")) == nullptr);
+    subject.run(replica_options{}.drop_after - 20ms);
+    CHECK(subject.replicas.at("a")->serving());
+    subject.run(200ms);
+  };
+  SECTION("to the next one that placement names") {
+    hang({"a"});
+    REQUIRE(subject.primary() == "c");
+    CHECK(subject.refusals.at(subject.last_request) == store_error::timeout);
+    REQUIRE(subject.ask("c", get("k")) != nullptr);
+    CHECK(subject.answer()->front().found->value == "v");
+    subject.run(5s);
+    CHECK(subject.replicas.at("c")->known_view()->view.members.size() == 2);
+    CHECK(subject.ask("c", put("k", "w")) != nullptr);
+  }
+  SECTION("not where another disk hangs, too") {
+    hang({"a", "b"});
+    CHECK(subject.replicas.at("a")->known_view()->view.epoch == 1);
+  }
+  SECTION("not where one member would be left") {
+    subject.silent = {"b"};
+    subject.run(2s);
+    hang({"a"});
+    CHECK(subject.replicas.at("a")->known_view()->view.epoch == 1);
+  }
+}
+
+TEST_CASE("a primary whose disk is behind but gets on keeps its place") {
+  auto subject = whole_group();
+  subject.slow = {"a"};
+  const auto first = subject.last_writes.at("a") + 1;
+  for (const auto* key : {"1", "2", "3", "4"})
+    CHECK(subject.ask("a", put(key, "v")) == nullptr);
+  for (std::uint64_t write = first; write < first + 4; ++write) {
+    subject.run(replica_options{}.drop_after - 100ms);
+    subject.feed("a", written_event{write});
+  }
+  CHECK(subject.answer() != nullptr);
+  CHECK(subject.replicas.at("a")->epoch() == 1);
+}
+
 TEST_CASE("a primary that nobody hears any more answers no read, and another one takes its place") {
   auto subject = whole_group();
   REQUIRE(subject.ask("a", put("k", "v")) != nullptr);

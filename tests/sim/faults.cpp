@@ -6,9 +6,10 @@ namespace glocal::sim {
 
 std::string_view name(fault what) noexcept {
   static constexpr std::string_view names[] = {
-      "crash",           "crash_all",        "pause",        "partition",   "one_way",   "bridge",     "flapping",
-      "lossy",           "slow_network",     "slow_disk",    "broken_disk", "full_disk", "wiped_disk", "clock_jump",
-      "register_outage", "register_replies", "register_cut", "placement",   "muted"};
+      "crash",           "crash_all",        "pause",        "partition",    "one_way",
+      "bridge",          "flapping",         "lossy",        "slow_network", "slow_disk",
+      "broken_disk",     "full_disk",        "hung_disk",    "wiped_disk",   "clock_jump",
+      "register_outage", "register_replies", "register_cut", "placement",    "muted"};
   return names[static_cast<std::size_t>(what)];
 }
 
@@ -187,6 +188,13 @@ void faults::inject(fault what) {
   case fault::full_disk:
     target.disk().full = true;
     return later(length(300, 4000), [&target] { target.disk().full = false; });
+  case fault::hung_disk:
+    // Only where the others can go on without it.
+    if (world_.config.value().view.members.size() < 3 ||
+        std::ranges::any_of(nodes_, [](const auto& each) { return each->disk().hangs(); }))
+      return;
+    target.disk().hang();
+    return later(length(1000, 5000), [&target] { target.disk().go_on(); });
   case fault::wiped_disk: return crash(which, true);
   case fault::clock_jump: {
     // Each takes up to max_tick less a tick from a lease; what owners allow for (client.cpp) covers three.
@@ -276,6 +284,7 @@ void faults::heal() {
   world_.config.heal();
   for (auto& each : nodes_) {
     each->disk().slowest = duration{2000};
+    each->disk().go_on();
     if (each->paused())
       each->resume();
     const bool full = std::exchange(each->disk().full, false);

@@ -33,6 +33,14 @@ public:
     sync();
   }
 
+  /// It begins no sync, and says nothing, until go_on().
+  void hang() noexcept { hangs_ = true; }
+  void go_on() {
+    hangs_ = false;
+    sync();
+  }
+  [[nodiscard]] bool hangs() const noexcept { return hangs_; }
+
   /// Power is lost: of what was not synced any prefix has reached the disk.
   void crash() {
     ++life_;
@@ -95,7 +103,7 @@ private:
   };
 
   void sync() {
-    if (syncing_ || queue_.empty())
+    if (syncing_ || hangs_ || queue_.empty())
       return;
     syncing_ = true;
     const auto group = queue_.size();
@@ -150,7 +158,7 @@ private:
   durable_log durable_;
   std::vector<durable_log> lost_;
   std::deque<waiting> queue_;
-  bool syncing_ = false;
+  bool syncing_ = false, hangs_ = false;
   /// It has refused a write: it takes none until the process is started again, as store/segment_log does. Room that
   /// comes back before the process heard of it would else leave a gap.
   bool refusing_ = false;

@@ -258,11 +258,12 @@ bool world::whole() const {
 }
 
 void world::judge(outcome& out) {
-  if (what_.scenario == "calm" || what_.scenario == "outage" || what_.scenario == "placement")
+  if (what_.scenario == "calm" || what_.scenario == "outage" || what_.scenario == "placement" ||
+      what_.scenario == "hung_disk")
     for (const auto& each : clients_)
       if (each->longest_gap() > std::chrono::milliseconds{1500})
         must_.violation("no write was acknowledged to a client for " + std::to_string(each->longest_gap().count()) +
-                        " us although no store node failed");
+                        " us although all store nodes ran, and two had their disks");
   for (const auto& [key, operations] : seen_) {
     out.operations += operations.size();
     const auto found = check_linearizable(operations);

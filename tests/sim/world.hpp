@@ -26,6 +26,7 @@ enum class fault : std::uint8_t {
   slow_disk,
   broken_disk,
   full_disk,
+  hung_disk,
   wiped_disk,
   clock_jump,
   register_outage,
@@ -35,7 +36,7 @@ enum class fault : std::uint8_t {
   /// Has a scenario of its own, and is not among the fault_count that others draw from.
   muted,
 };
-inline constexpr std::size_t fault_count = 18;
+inline constexpr std::size_t fault_count = 19;
 [[nodiscard]] std::string_view name(fault what) noexcept;
 
 struct scenario {
