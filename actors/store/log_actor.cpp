@@ -49,9 +49,9 @@ std::chrono::nanoseconds pause_after(std::int64_t records) {
 } // namespace
 
 log_actor::log_actor(caf::actor_config& config, store_storage storage, std::shared_ptr<const engine_backlog> backlog,
-                     std::shared_ptr<group_gate> gate)
+                     std::shared_ptr<group_gate> gate, std::shared_ptr<sync_meter> meter)
     : runtime::observed_actor{config, "store log", "store/log"}, storage_{std::move(storage)},
-      backlog_{std::move(backlog)}, gate_{std::move(gate)} {}
+      backlog_{std::move(backlog)}, gate_{std::move(gate)}, meter_{std::move(meter)} {}
 
 caf::behavior log_actor::make_behavior() {
   if (getf(is_detached_flag))
@@ -174,7 +174,7 @@ caf::result<messages::slot_erased> log_actor::erase(store::slot_id slot) {
   if (!broken_.empty())
     return caf::make_error(caf::sec::runtime_error, broken_);
   log_->append(slot, 0, store::encode(store::log_payload{store::log_install{}}));
-  if (const auto synced = log_->sync(); !synced)
+  if (const auto synced = sync(); !synced)
     return fault(synced.error().message);
   if (const auto released = log_->release(slot, ~store::log_index{0}); !released)
     return fault(released.error().message);
@@ -195,10 +195,7 @@ void log_actor::flush() {
     usual_records_ += (static_cast<double>(group_records_) - usual_records_) / 8;
     begin = std::chrono::steady_clock::now();
     to_beat = pause_after(std::exchange(group_records_, 0));
-    const auto synced = log_->sync();
-    sync_time_.record(static_cast<std::uint64_t>((std::chrono::steady_clock::now() - begin).count()));
-    ++syncs_;
-    if (!synced)
+    if (const auto synced = sync(); !synced)
       return fail(synced.error().message);
     for (auto& waiting : std::exchange(waiters_, {}))
       send(waiting.shard, std::move(waiting.done));
@@ -210,6 +207,17 @@ void log_actor::flush() {
   // thread for it.
   if (storage_.detached && to_beat > 0ns)
     await_group(begin, to_beat);
+}
+
+expected<void, store::log_failure> log_actor::sync() {
+  meter_->begin(sync_meter::clock::now());
+  auto synced = log_->sync();
+  const auto took = meter_->end(sync_meter::clock::now());
+  sync_time_.record(static_cast<std::uint64_t>(took.count()));
+  ++syncs_;
+  if (took >= sync_meter::slow)
+    slow_syncs_ += took;
+  return synced;
 }
 
 /// @param begun when the last sync did; @param to_beat from then on.
@@ -241,6 +249,7 @@ runtime::state_entries log_actor::state_summary() const {
           {"paced_by_engine", std::to_string(paced_)},
           {"sync_p50_us", std::to_string(sync_time_.quantile(0.5) / 1000)},
           {"sync_p99_us", std::to_string(sync_time_.quantile(0.99) / 1000)},
+          {"slow_syncs_us", std::to_string(slow_syncs_ / 1us)},
           {"broken", broken_.empty() ? "false" : "true"}};
 }
 

@@ -12,6 +12,7 @@
 #include "actors/store/messages.hpp"
 #include "actors/store/names.hpp"
 #include "actors/store/storage.hpp"
+#include "actors/store/sync_meter.hpp"
 #include "base/histogram.hpp"
 #include "runtime/observed.hpp"
 #include "store/segment_log.hpp"
@@ -30,7 +31,7 @@ public:
   static constexpr std::size_t max_group_bytes = std::size_t{4} << 20;
 
   log_actor(caf::actor_config& config, store_storage storage, std::shared_ptr<const engine_backlog> backlog,
-            std::shared_ptr<group_gate> gate);
+            std::shared_ptr<group_gate> gate, std::shared_ptr<sync_meter> meter);
 
   caf::behavior make_behavior() override;
   [[nodiscard]] runtime::state_entries state_summary() const override;
@@ -43,12 +44,14 @@ private:
   void append(const store_messages::log_append& request);
   caf::result<store_messages::slot_erased> erase(store::slot_id slot);
   void flush();
+  [[nodiscard]] expected<void, store::log_failure> sync();
   void await_group(std::chrono::steady_clock::time_point begun, std::chrono::nanoseconds to_beat);
   void fail(const std::string& why);
 
   store_storage storage_;
   std::shared_ptr<const engine_backlog> backlog_;
   std::shared_ptr<group_gate> gate_;
+  std::shared_ptr<sync_meter> meter_;
   std::optional<store::segment_log> log_;
   /// Who waits for the group, and for which of its writes.
   struct waiter {
@@ -66,6 +69,8 @@ private:
   std::string broken_;
   std::uint64_t records_ = 0, syncs_ = 0, paced_ = 0, whole_groups_ = 0;
   histogram sync_time_;
+  /// The time of all syncs that were slow.
+  std::chrono::nanoseconds slow_syncs_{};
 };
 
 } // namespace glocal::actors

@@ -1,9 +1,11 @@
 #pragma once
-// What a store node does for each slot it keeps: operations by kind, and how long they took, for /metrics.
+// What a store node does for each slot it keeps: operations by kind, and how long they took, for /metrics; and
+// the syncs of the log that all slots share.
 //
 // An operation takes from its arrival at the node until its slot has answered, which for a write is when it is on disk.
 // Threading: one store node writes, any number of threads read. Memory: 200 bytes a slot.
 
+#include "actors/store/sync_meter.hpp"
 #include "base/latency_buckets.hpp"
 #include "store/slots.hpp"
 #include "store/types.hpp"
@@ -52,6 +54,8 @@ public:
     [[nodiscard]] bool is_used() const noexcept;
   };
   [[nodiscard]] const std::vector<meter>& by_slot() const noexcept { return meters_; }
+
+  sync_meter log;
 
 private:
   void add(store::slot_id slot, kind what, std::uint64_t count) noexcept;

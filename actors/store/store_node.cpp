@@ -31,6 +31,11 @@ std::shared_ptr<store::epoch_count> make_epoch_count() {
   return std::make_shared<store::epoch_count>(std::uint64_t{random()} << 32 | random());
 }
 
+/// The node looks at it itself, also where nobody else does.
+std::shared_ptr<sync_meter> log_meter_of(const std::shared_ptr<slot_meters>& meters) {
+  return meters ? std::shared_ptr<sync_meter>{meters, &meters->log} : std::make_shared<sync_meter>();
+}
+
 using node_answer = expected<store::batch_answer, store_error>;
 
 runtime::wire_message batch_refusal(store_error why) {
@@ -42,18 +47,18 @@ runtime::wire_message batch_refusal(store_error why) {
 store_node::store_node(caf::actor_config& config, store_node_settings settings, runtime::transport transport,
                        store_storage storage)
     : runtime::observed_actor{config, "store node", std::string{store_node_name}}, settings_{std::move(settings)},
-      transport_{std::move(transport)}, storage_{std::move(storage)},
-      backlog_{std::make_shared<engine_backlog>(settings_.max_backlog_bytes)}, epochs_{make_epoch_count()},
-      states_(settings_.ring->slot_count()),
+      transport_{std::move(transport)}, storage_{std::move(storage)}, backlog_{std::make_shared<engine_backlog>(
+                                                                          settings_.max_backlog_bytes)},
+      syncs_{log_meter_of(settings_.meters)}, epochs_{make_epoch_count()}, states_(settings_.ring->slot_count()),
       views_(settings_.ring->slot_count()), sorter_{settings_.ring->slot_count()} {}
 
 caf::behavior store_node::make_behavior() {
   auto self = caf::actor_cast<caf::actor>(this);
   if (storage_.detached) {
-    log_ = spawn<log_actor, caf::detached + caf::linked>(storage_, backlog_, gate_);
+    log_ = spawn<log_actor, caf::detached + caf::linked>(storage_, backlog_, gate_, syncs_);
     engine_ = spawn<engine_actor, caf::detached + caf::linked>(storage_.engine, backlog_);
   } else {
-    log_ = spawn<log_actor, caf::linked>(storage_, backlog_, gate_);
+    log_ = spawn<log_actor, caf::linked>(storage_, backlog_, gate_, syncs_);
     engine_ = spawn<engine_actor, caf::linked>(storage_.engine, backlog_);
   }
   register_ = spawn<register_actor, caf::linked>(settings_.config_register, std::move(self));
@@ -104,7 +109,28 @@ void store_node::tick_shards() {
   for (const auto& shard : shards_)
     send(shard, messages::shard_tick{now()});
   release_streams();
+  look_at_disk();
   delayed_send(this, settings_.tick, replicas_tick_atom_v);
+}
+
+/// For the operator alone: each replica finds out by itself that its writes get no further.
+void store_node::look_at_disk() {
+  const auto waits = std::chrono::floor<std::chrono::seconds>(syncs_->pending(sync_meter::clock::now()));
+  const auto before = std::exchange(stall_, waits >= sync_meter::stalled ? waits : std::chrono::seconds{});
+  if (before.count() == 0 && stall_.count() > 0)
+    spdlog::warn("the log waits for its disk, for {} s so far; slots go on without this node where they have two other "
+                 "copies. Look at the disk, and at who else writes to it",
+                 stall_.count());
+  else if (before.count() > 0 && stall_.count() == 0)
+    spdlog::warn("the log's disk answers again, after {} s or a little more; `glocal store rebalance` brings back the "
+                 "slots that this node was primary of",
+                 before.count());
+}
+
+std::string store_node::disk_state() const {
+  if (!failure_.empty())
+    return "failed: " + failure_;
+  return stall_.count() > 0 ? "stalled for " + std::to_string(stall_.count()) + " s" : "ok";
 }
 
 // Frames.
@@ -511,7 +537,7 @@ runtime::state_entries store_node::state_summary() const {
           {"scans", std::to_string(counters_.scans)},
           {"conflicts", std::to_string(counters_.conflicts)},
           {"leases_expired", std::to_string(counters_.leases_expired)},
-          {"disk", failure_.empty() ? "ok" : "failed: " + failure_}};
+          {"disk", disk_state()}};
 }
 
 } // namespace glocal::actors

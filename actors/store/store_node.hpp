@@ -175,6 +175,8 @@ private:
   void finish_part(store::request_id request, joined_lease& lease);
   [[nodiscard]] store::node_lease_reply lease_answer(const joined_lease& lease) const;
   void tick_shards();
+  void look_at_disk();
+  [[nodiscard]] std::string disk_state() const;
   void walk_on(store::request_id request, walking_scan& scan);
   void end_stream(store::subscription_id id);
   void hold_stream(store::subscription_id id, bool until_taken = false) {
@@ -203,6 +205,7 @@ private:
   const store_storage storage_;
   const std::shared_ptr<engine_backlog> backlog_;
   const std::shared_ptr<group_gate> gate_ = std::make_shared<group_gate>();
+  const std::shared_ptr<sync_meter> syncs_;
   const std::shared_ptr<store::epoch_count> epochs_;
   caf::actor log_, engine_, register_;
   std::vector<caf::actor> shards_;
@@ -216,6 +219,8 @@ private:
   std::set<store::slot_id> leaving_;
   /// Why a shard is out.
   std::string failure_;
+  /// How long the log had waited for its disk at the last tick, where that was too long; else 0.
+  std::chrono::seconds stall_{};
   /// What the cluster has decided; null: nothing, as far as is known, which is so for certain when `is_placed_`.
   std::shared_ptr<const store::placement> placement_;
   bool is_placed_ = false;

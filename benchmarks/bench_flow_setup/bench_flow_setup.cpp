@@ -51,14 +51,16 @@ json to_json(const setup_result& of) {
           {"p999_us", of.flows.p999_us},
           {"max_us", of.flows.max_us},
           {"stolen_share", of.stolen_share},
+          {"slow_sync_share", of.slow_sync_share},
           {"cpu_us_per_flow", cpu}};
 }
 
 void print(const char* what, const json& of) {
-  std::printf("  %-9s %9.0f flows/s   p50 %8.0f  p99 %8.0f  p99.9 %8.0f us   dropped %llu   stolen %.1f %%\n", what,
-              of["flows_per_s"].get<double>(), of["p50_us"].get<double>(), of["p99_us"].get<double>(),
+  std::printf("  %-9s %9.0f flows/s   p50 %8.0f  p99 %8.0f  p99.9 %8.0f us   dropped %llu   stolen %.1f %%   slow "
+              "syncs %.1f %%\n",
+              what, of["flows_per_s"].get<double>(), of["p50_us"].get<double>(), of["p99_us"].get<double>(),
               of["p999_us"].get<double>(), of["dropped_packets"].get<unsigned long long>(),
-              100 * of["stolen_share"].get<double>());
+              100 * of["stolen_share"].get<double>(), 100 * of["slow_sync_share"].get<double>());
   for (const auto& [reason, count] : of["drops_by_reason"].items())
     std::printf("    dropped for %s: %llu\n", reason.c_str(), count.get<unsigned long long>());
 }

@@ -1,6 +1,7 @@
 #include "benchmarks/bench_flow_setup/loaded_edge.hpp"
 
 #include "benchmarks/cpu_time.hpp"
+#include "benchmarks/slow_syncs.hpp"
 
 #include "actors/edge/edge_controller.hpp"
 #include "actors/edge/switch_agent.hpp"
@@ -221,6 +222,7 @@ void loaded_edge::await_decisions() {
 }
 
 setup_result loaded_edge::run(const flow_load& load) {
+  const slow_syncs disks{cluster_};
   std::vector<cpu_share> before{{"edge", cpu_seconds(::getpid())}};
   for (std::size_t i = 0; i < cluster_.size(); ++i)
     before.push_back({"store s" + std::to_string(i + 1), cpu_seconds(cluster_.at(i).pid())});
@@ -233,6 +235,7 @@ setup_result loaded_edge::run(const flow_load& load) {
   out.cpu.push_back({"edge actors", cpu_seconds(::getpid()) - before.front().seconds - out.flows.switch_cpu_seconds});
   for (std::size_t i = 0; i < cluster_.size(); ++i)
     out.cpu.push_back({before[i + 1].who, cpu_seconds(cluster_.at(i).pid()) - before[i + 1].seconds});
+  out.slow_sync_share = disks.share();
   return out;
 }
 

@@ -39,8 +39,8 @@ struct cpu_share {
 struct setup_result {
   flow_setups flows;
   std::vector<cpu_share> cpu;
-  /// stolen_time::share
-  double stolen_share = 0;
+  /// stolen_time::share, slow_syncs::share
+  double stolen_share = 0, slow_sync_share = 0;
 };
 
 class loaded_edge {

@@ -61,6 +61,8 @@ json row_of(const load_result& result) {
     row["thread_cpu_us_per_op"][thread] = time;
   if (result.stolen_share)
     row["stolen_share"] = *result.stolen_share;
+  if (result.slow_sync_share)
+    row["slow_sync_share"] = *result.slow_sync_share;
   return row;
 }
 
@@ -129,6 +131,9 @@ void print_table(const json& rows) {
     if (row.contains("stolen_share"))
       std::printf("stolen by the host while %s ran: %.1f %% of the processors' time\n",
                   row["store"].get<std::string>().c_str(), 100 * row["stolen_share"].get<double>());
+  for (const auto& row : rows)
+    if (row.contains("slow_sync_share"))
+      std::printf("in syncs of 10 ms and more: %.1f %% of a node's time\n", 100 * row["slow_sync_share"].get<double>());
   for (const auto& row : rows)
     if (row["row"] == "fail-over")
       std::printf("fail-over: the longest any client waited %.0f ms; %llu acknowledged, %llu lost\n",

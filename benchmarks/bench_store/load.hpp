@@ -55,6 +55,8 @@ struct load_result {
   std::vector<load_second> seconds;
   /// stolen_time::share, where it was looked at.
   std::optional<double> stolen_share;
+  /// slow_syncs::share; of glocal alone.
+  std::optional<double> slow_sync_share;
   /// Why there is no result; empty where there is.
   std::string refused;
 

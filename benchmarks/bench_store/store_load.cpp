@@ -1,6 +1,7 @@
 #include "benchmarks/bench_store/store_load.hpp"
 
 #include "benchmarks/cpu_time.hpp"
+#include "benchmarks/slow_syncs.hpp"
 
 #include "actors/store/actor_store.hpp"
 #include "base/histogram.hpp"
@@ -348,6 +349,7 @@ void run_until_merging(test::store_processes& cluster, const load_plan& plan) {
 }
 
 load_result run_store(test::store_processes& cluster, const load_plan& plan) {
+  const slow_syncs disks{cluster};
   const auto processes = seconds_of_processes(cluster), threads = seconds_of_threads(cluster);
   const stolen_time stolen;
   const auto shared = std::make_shared<loader::shared>();
@@ -358,6 +360,7 @@ load_result run_store(test::store_processes& cluster, const load_plan& plan) {
   out.stolen_share = stolen.share();
   out.cpu_us_per_op = microseconds_each(processes, seconds_of_processes(cluster), out.operations);
   out.thread_cpu_us_per_op = microseconds_each(threads, seconds_of_threads(cluster), out.operations);
+  out.slow_sync_share = disks.share();
   return out;
 }
 

@@ -317,7 +317,7 @@ void add_slots(exposition& out, const records& all) {
   }
 }
 
-/// Of slots that were asked for something: 22 samples each.
+/// Of slots that were asked for something, 22 samples each; and of their log.
 void add_slot_meters(exposition& out, const actors::slot_meters& meters) {
   const auto& slots = meters.by_slot();
   const auto each = [&](auto&& add) {
@@ -335,6 +335,11 @@ void add_slot_meters(exposition& out, const actors::slot_meters& meters) {
   out.family("glocal_store_slot_operation_duration_seconds", "histogram",
              "From an operation's arrival at the node to its slot's answer; a write is on disk then.");
   each([&](const std::string& slot, const meter& of) { out.add({{"slot", slot}}, of.duration); });
+  out.family("glocal_store_log_sync_duration_seconds", "histogram",
+             "One write to the log and its sync, for all slots.");
+  out.add({}, meters.log.durations());
+  out.family("glocal_store_log_sync_pending_seconds", "gauge", "How long the sync under way has taken so far, or 0.");
+  out.add({}, std::chrono::duration<double>(meters.log.pending(std::chrono::steady_clock::now())).count());
 }
 
 void add_transport(exposition& out, const runtime::transport_stats& stats) {

@@ -61,6 +61,8 @@ struct busy_node {
     slots->record(17, puts, std::chrono::microseconds{700});
     slots->record_scan(17, std::chrono::seconds{3});
     slots->count_watch(17);
+    slots->log.begin({});
+    slots->log.end(std::chrono::steady_clock::time_point{std::chrono::milliseconds{200}});
     const auto ended = std::make_shared<runtime::actor_cell>();
     ended->id = 1;
     ended->kind = "service module";
@@ -170,6 +172,9 @@ TEST_CASE("metrics are what the node counts") {
            "glocal_store_slot_operation_duration_seconds_bucket{node=\"n1\",slot=\"17\",le=\"0.001\"} 2\n",
            "glocal_store_slot_operation_duration_seconds_bucket{node=\"n1\",slot=\"17\",le=\"+Inf\"} 3\n",
            "glocal_store_slot_operation_duration_seconds_sum{node=\"n1\",slot=\"17\"} 3.0014\n",
+           "glocal_store_log_sync_duration_seconds_bucket{node=\"n1\",le=\"0.1\"} 0\n",
+           "glocal_store_log_sync_duration_seconds_bucket{node=\"n1\",le=\"0.5\"} 1\n",
+           "glocal_store_log_sync_pending_seconds{node=\"n1\"} 0\n",
            "glocal_store_slot_operation_duration_seconds_count{node=\"n1\",slot=\"17\"} 3\n",
            "glocal_store_cache_reads_total{node=\"n1\",table=\"paths\",outcome=\"hit\"} 8\n",
            "glocal_store_cache_live{node=\"n1\",table=\"paths\"} 1\n",

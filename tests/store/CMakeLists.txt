@@ -32,8 +32,9 @@ set_tests_properties(store_damage_test PROPERTIES RUN_SERIAL TRUE)
 add_executable(glocal-soak glocal_soak.cpp)
 target_link_libraries(glocal-soak PRIVATE glocal_store_workload CLI11::CLI11 glocal_flags)
 target_precompile_headers(glocal-soak REUSE_FROM glocal_caf_pch)
-target_compile_definitions(glocal-soak PRIVATE GLOCALD="$<TARGET_FILE:glocald>")
-add_dependencies(glocal-soak glocald)
+target_compile_definitions(glocal-soak PRIVATE
+  GLOCALD="$<TARGET_FILE:glocald>" FAILING_DISK="$<TARGET_FILE:glocal_failing_disk>")
+add_dependencies(glocal-soak glocald glocal_failing_disk)
 # Two minutes in all; scripts/soak runs as long as a million operations take.
 add_test(NAME store_soak_3 COMMAND glocal-soak --nodes 3 --seconds 60)
 add_test(NAME store_soak_5 COMMAND glocal-soak --nodes 5 --seconds 60)

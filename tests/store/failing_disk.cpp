@@ -3,7 +3,7 @@
 //
 // While the file that GLOCAL_DISK_FAULT names is there, writes and syncs of files that it is about fail. It holds an
 // errno and a part of their path: "28 .store-log/". With EINVAL only writes past the kernel's cache fail, as those do
-// whose blocks a file system does not like.
+// whose blocks a file system does not like. With ETIMEDOUT none fails: they wait until the file is gone.
 
 #include <cerrno>
 #include <cstddef>
@@ -50,7 +50,12 @@ int fault_of(int fd, bool is_write) {
 
 template <class Result, class... Arguments>
 Result unless_it_fails(const char* name, int fd, Arguments... arguments) {
-  if (const auto fault = fault_of(fd, sizeof...(arguments) > 0); fault != 0) {
+  constexpr bool is_write = sizeof...(arguments) > 0;
+  constexpr useconds_t between_looks = 5000;
+  auto fault = fault_of(fd, is_write);
+  for (; fault == ETIMEDOUT; fault = fault_of(fd, is_write))
+    ::usleep(between_looks);
+  if (fault != 0) {
     errno = fault;
     return -1;
   }

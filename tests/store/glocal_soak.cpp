@@ -32,8 +32,12 @@ struct plan {
 class soak {
 public:
   explicit soak(const plan& what)
-      : plan_{what}, random_{what.seed},
-        cluster_{{.program = GLOCALD, .nodes = what.nodes, .slots = 32, .etcd = etcd_.endpoints(), .relays = true}} {
+      : plan_{what}, random_{what.seed}, cluster_{{.program = GLOCALD,
+                                                   .nodes = what.nodes,
+                                                   .slots = 32,
+                                                   .etcd = etcd_.endpoints(),
+                                                   .relays = true,
+                                                   .failing_disk = FAILING_DISK}} {
     cluster_.await_whole(patience);
   }
 
@@ -66,6 +70,7 @@ public:
         {"kill", [](soak& in, workload& load) { return in.kill(load, false); }},
         {"wipe", [](soak& in, workload& load) { return in.kill(load, true); }},
         {"stop", [](soak& in, workload& load) { return in.stop(load); }},
+        {"hang", [](soak& in, workload& load) { return in.hang(load); }},
         {"cut", [](soak& in, workload& load) { return in.cut(load); }},
         {"isolate", [](soak& in, workload& load) { return in.isolate(load); }},
         {"all", [](soak& in, workload& load) { return in.kill_all(load); }},
@@ -103,6 +108,14 @@ private:
     load.await_progress(progress_in_fault, patience);
     cluster_.at(node).resume();
     return name(node) + " stopped";
+  }
+  std::string hang(const workload& load) {
+    const auto node = victim();
+    cluster_.hang_disk(node);
+    cluster_.await(patience, name(node) + " does not miss its disk", [&] { return cluster_.is_stalled(node); });
+    load.await_progress(progress_in_fault, patience);
+    cluster_.mend_disk(node);
+    return name(node) + "'s disk hung";
   }
   std::string cut(const workload& load) {
     const auto one = victim();
@@ -147,7 +160,8 @@ private:
 int main(int argc, char** argv) {
   CLI::App app{
       "Runs real store nodes with a real etcd under load, kills, stops, wipes and cuts them off one after the\n"
-      "other, and checks that every key's history is linearizable: nothing acknowledged is lost."};
+      "other or lets their disks hang, and checks that every key's history is linearizable:\nnothing acknowledged is "
+      "lost."};
   app.footer("Examples:\n  glocal-soak --operations 1000000\n  glocal-soak --nodes 5 --seconds 120 --seed 7\n"
              "  glocal-soak --faults kill,isolate --seconds 60\n"
              "Exit codes: 0 all held; 1 a history is not linearizable, or the store did not come back; 2 usage.");

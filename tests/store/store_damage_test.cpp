@@ -1,5 +1,5 @@
-// Disks that fill up, break, or hold damaged files, under real store nodes at work: the node says what is wrong, the
-// others go on, and nothing that was acknowledged is lost.
+// Disks that fill up, break, hang, or hold damaged files, under real store nodes at work: the node says what is wrong,
+// the others go on, and nothing that was acknowledged is lost.
 
 #include "store/rocksdb_engine_tables_test.hpp"
 #include "tests/etcd/etcd_cluster.hpp"
@@ -81,6 +81,29 @@ TEST_CASE("a full or broken disk under the log takes a node's replicas out, and 
     cluster.await_whole(patience);
     victim = (victim + 1) % 3;
   }
+  end_and_check(load);
+}
+
+TEST_CASE("a node whose disk hangs says so, all slots go on without it, and it is back when its disk is") {
+  const etcd_cluster etcd;
+  store_processes cluster{{.program = GLOCALD, .etcd = etcd.endpoints(), .failing_disk = FAILING_DISK}};
+  cluster.await_whole(patience);
+  workload load{cluster, {}};
+  load.await_progress(200, patience);
+  const auto victim = busiest(cluster);
+  cluster.hang_disk(victim);
+  for (int row = 0; row < 160; ++row) // some of each slot
+    REQUIRE(cluster.post(victim, "put",
+                         R"({"timeout_ms": 9000, "table": "user", "value": "v", "key": ")" + std::to_string(row) +
+                             R"("})") == 200);
+  cluster.await(patience, "it is not left out", [&] { return cluster.is_left_out(victim); });
+  cluster.await(patience, "nothing is said", [&] {
+    return cluster.is_stalled(victim) && cluster.words_of(victim).find("waits for its disk") != std::string::npos;
+  });
+  cluster.mend_disk(victim);
+  cluster.await_whole(patience);
+  cluster.await(patience, "it still complains", [&] { return !cluster.is_stalled(victim); });
+  CHECK(cluster.slow_sync_times().at(victim) >= 1s);
   end_and_check(load);
 }
 

@@ -206,7 +206,14 @@ std::string store_processes::words_of(std::size_t node) const {
 
 std::string store_processes::disk_failure(std::size_t node) const {
   const auto disk = state(node, "disk", "store node");
-  return disk == "ok" ? std::string{} : disk;
+  return disk.starts_with("failed") ? disk : std::string{};
+}
+
+std::vector<std::chrono::microseconds> store_processes::slow_sync_times() const {
+  std::vector<std::chrono::microseconds> out;
+  for (std::size_t node = 0; node < size(); ++node)
+    out.emplace_back(number(node, "slow_syncs_us", "store log"));
+  return out;
 }
 
 std::size_t store_processes::number(std::size_t node, const std::string& key, const std::string& kind) const {

@@ -14,6 +14,7 @@
 
 #include <caf/actor_system.hpp>
 
+#include <cerrno>
 #include <chrono>
 #include <filesystem>
 #include <functional>
@@ -64,12 +65,20 @@ public:
   /// From now on what the node writes to files with `part` in their path fails with `error`; `mend_disk` ends it.
   /// REQUIRES: options.failing_disk.
   void break_disk(std::size_t node, int error, const std::string& part) const;
+  /// The same, but all that its store writes waits until then.
+  void hang_disk(std::size_t node) const { break_disk(node, ETIMEDOUT, ".store"); }
   void mend_disk(std::size_t node) const;
   /// Its files with `part` in their path that end so, largest first.
   [[nodiscard]] std::vector<std::filesystem::path> files_of(std::size_t node, const std::string& part,
                                                             const std::string& ending) const;
   /// Why its replicas are out; empty while they are not, or when it does not answer.
   [[nodiscard]] std::string disk_failure(std::size_t node) const;
+  /// Whether it says that its log waits for the disk, and has for long.
+  [[nodiscard]] bool is_stalled(std::size_t node) const {
+    return state(node, "disk", "store node").starts_with("stalled");
+  }
+  /// How long each node's log has been in slow syncs (actors/store/sync_meter.hpp), all together.
+  [[nodiscard]] std::vector<std::chrono::microseconds> slow_sync_times() const;
   /// Until `holds`, which is asked again and again; throws std::runtime_error with `what` when that takes longer.
   void await(std::chrono::seconds patience, const std::string& what, const std::function<bool()>& holds) const {
     await(patience, [&] { return holds() ? std::string{} : what; });

@@ -1,0 +1,44 @@
+#pragma once
+// How long the syncs of a node's log take, and how long the one under way has so far: while its disk hangs, the log
+// itself can tell nobody.
+//
+// Threading: the log writes, any number of threads read.
+
+#include "base/latency_buckets.hpp"
+
+#include <atomic>
+#include <chrono>
+
+namespace glocal::actors {
+
+class sync_meter {
+public:
+  using clock = std::chrono::steady_clock;
+  /// Ten times what a solid-state disk takes at worst, and all the time that a write should.
+  static constexpr std::chrono::milliseconds slow{10};
+  /// Slots that were written to have gone on without this node by then (replica_options::drop_after).
+  static constexpr std::chrono::seconds stalled{1};
+
+  void begin(clock::time_point now) noexcept { begun_.store(now, std::memory_order_relaxed); }
+  /// @return how long it took. REQUIRES: one has begun.
+  clock::duration end(clock::time_point now) noexcept {
+    const auto took = now - begun_.exchange(none, std::memory_order_relaxed);
+    durations_.record(took);
+    return took;
+  }
+
+  /// Of the sync that is under way; 0 when none is.
+  [[nodiscard]] clock::duration pending(clock::time_point now) const noexcept {
+    const auto begun = begun_.load(std::memory_order_relaxed);
+    return begun < now ? now - begun : clock::duration{};
+  }
+  /// Of those that have ended.
+  [[nodiscard]] const latency_buckets& durations() const noexcept { return durations_; }
+
+private:
+  static constexpr auto none = clock::time_point::max();
+  std::atomic<clock::time_point> begun_{none};
+  latency_buckets durations_;
+};
+
+} // namespace glocal::actors
