@@ -14,7 +14,7 @@ namespace glocal::actors {
 class sync_meter {
 public:
   using clock = std::chrono::steady_clock;
-  /// Ten times what a solid-state disk takes at worst, and all the time that a write should.
+  /// All the time that a whole write should take; the syncs of docs/store.md mostly take under 1 ms.
   static constexpr std::chrono::milliseconds slow{10};
   /// Slots that were written to have gone on without this node by then (replica_options::drop_after).
   static constexpr std::chrono::seconds stalled{1};
