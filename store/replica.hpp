@@ -203,7 +203,10 @@ private:
   void tick_primary();
   void tick_leases();
   void consider_change();
-  bool resign_if_stalled(slot_view& wanted) const;
+  /// Its own disk has made no progress for as long as a member is given.
+  [[nodiscard]] bool is_stalled() const noexcept { return !writes_.empty() && since(wrote_) >= options_.drop_after; }
+  bool resign(slot_view& wanted) const;
+  void excuse_members();
   void drop_members(slot_view& wanted) const;
   [[nodiscard]] bool should_hold(const node_name& node) const;
   [[nodiscard]] bool is_in_place() const;

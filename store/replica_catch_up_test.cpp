@@ -182,6 +182,26 @@ TEST_CASE("no more of a snapshot comes than the engine has taken") {
   CHECK(subject.staged_parts == 1);
 }
 
+TEST_CASE("a replica whose disk hangs is sent no more entries once it is left out, and all of them afterwards") {
+  auto subject = whole_group();
+  subject.slow = {"c"};
+  (void)subject.ask("a", put("first", "value"));
+  subject.run(2s);
+  REQUIRE(members(subject) == 2);
+  const auto& c = *subject.replicas.at("c");
+  const auto had = c.log().last();
+  for (int i = 0; i < 50; ++i) {
+    REQUIRE(subject.ask("a", put("k" + std::to_string(i), "value")) != nullptr);
+    subject.run(100ms);
+  }
+  CHECK(c.log().last() == had);
+  subject.slow = {};
+  subject.feed("c", written_event{subject.last_writes.at("c")});
+  subject.run(1s);
+  CHECK(members(subject) == 3);
+  CHECK(c.table().entry_count() == 51);
+}
+
 TEST_CASE("leases are spread over the parts of a snapshot, as rows are") {
   group subject{3, short_memory()};
   leave_c_behind(subject);

@@ -171,8 +171,11 @@ void replica::consider_change() {
     return;
   }
   auto wanted = view_->view;
-  if (resign_if_stalled(wanted))
-    return propose_view(std::move(wanted));
+  if (is_stalled()) {
+    if (resign(wanted))
+      return propose_view(std::move(wanted));
+    excuse_members();
+  }
   drop_members(wanted);
   if (wanted == view_->view && !add_learner(wanted))
     leave_placement(wanted);
@@ -183,9 +186,7 @@ void replica::consider_change() {
 /// Nothing commits without the primary's disk, and nobody takes over from one that is heard. So it registers the view
 /// that a member would who took over (rule 3); that one finds itself named there, and takes an epoch of its own (rule
 /// 4). Only where enough others get further: to a disk that all share, or with one member left, it would gain nothing.
-bool replica::resign_if_stalled(slot_view& wanted) const {
-  if (writes_.empty() || since(wrote_) < options_.drop_after)
-    return false;
+bool replica::resign(slot_view& wanted) const {
   std::vector<member> able;
   std::ranges::copy_if(view_->view.members, std::back_inserter(able), [&](const member& who) {
     if (who == self_)
@@ -203,6 +204,14 @@ bool replica::resign_if_stalled(slot_view& wanted) const {
   wanted.primary = std::ranges::min(able, {}, rank);
   std::erase(wanted.members, self_);
   return true;
+}
+
+/// While nothing could commit anyway, those whose disks stand still with ours are slow, but not given up: ours may be
+/// the one that never comes back, and then only members can take over.
+void replica::excuse_members() {
+  for (auto& [who, known] : peers_)
+    if (view_->view.has(who))
+      known.progressed = std::max(known.progressed, time_ - options_.drop_after);
 }
 
 void replica::drop_members(slot_view& wanted) const {
@@ -303,8 +312,11 @@ void replica::replicate(const member& who, peer& to, bool force) {
     return catch_up(who, to, force);
   if (to.probing && !force)
     return;
+  // A learner whose disk stands still would keep all it is sent in memory: no commit waits for it, so no client does.
+  const bool is_stuck = since(to.progressed) >= options_.drop_after && to.next > to.match + 1 && !is_voter(who);
+  const auto window_end = is_stuck ? to.next : to.match + options_.window_entries;
   do {
-    const auto window = to.next < to.match + options_.window_entries ? to.match + options_.window_entries - to.next : 0;
+    const auto window = window_end - std::min(to.next, window_end);
     auto entries = log_.slice(to.next, std::min<std::size_t>(options_.message_entries, window), options_.message_bytes);
     if (entries.empty() && !force)
       return;

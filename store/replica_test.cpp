@@ -113,6 +113,18 @@ TEST_CASE("a primary whose disk hangs gives its place to a member, where the oth
     hang({"a", "b"});
     CHECK(subject.replicas.at("a")->known_view()->view.epoch == 1);
   }
+  SECTION("also when their disks have hung with it for long") {
+    hang({"a", "b", "c"});
+    subject.run(10s);
+    CHECK(subject.replicas.at("a")->known_view()->view.members.size() == 3);
+    subject.slow = {"a"};
+    for (const auto* name : {"b", "c"}) {
+      subject.feed(name, written_event{subject.last_writes.at(name)});
+      subject.run(1s);
+    }
+    REQUIRE(subject.primary() == "c");
+    CHECK(subject.ask("c", put("k", "w")) != nullptr);
+  }
   SECTION("not where one member would be left") {
     subject.silent = {"b"};
     subject.run(2s);

@@ -249,7 +249,6 @@ void engine_actor::on_exit() {
 runtime::state_entries engine_actor::state_summary() const {
   return {{"writes", std::to_string(writes_)},
           {"flushes", std::to_string(flushes_)},
-          {"waiting_bytes", std::to_string(backlog_->bytes())},
           {"unflushed_bytes", std::to_string(group_bytes_)},
           {"write_p50_us", std::to_string(write_time_.quantile(0.5) / 1000)},
           {"write_p99_us", std::to_string(write_time_.quantile(0.99) / 1000)},

@@ -1,7 +1,7 @@
 #pragma once
 // How much is committed and not in the engine yet: what the log waits for when the engine falls behind, so that memory
 // and the time of a recovery stay bounded. Since nothing commits before every member's log has it, the slowest engine
-// slows the slot.
+// slows the slot; one that hangs stops its log, and the slots go on without the node as when its disk does.
 //
 // Threading: any thread.
 
@@ -26,18 +26,26 @@ public:
   /// says calm(), it does not take its time.
   void hurry() noexcept { awaited_.fetch_add(1, std::memory_order_relaxed); }
   void calm() noexcept { awaited_.fetch_sub(1, std::memory_order_relaxed); }
-  [[nodiscard]] bool is_awaited() const noexcept { return awaited_.load(std::memory_order_relaxed) > 0; }
-  /// Returns when it is no longer full, or after `patience`: an engine that is gone must not hold the log for ever.
-  void wait(std::chrono::milliseconds patience) const {
-    for (auto waited = std::chrono::milliseconds{0}; full() && waited < patience; waited += step)
+  /// The store ends: the engine does what is left at once, and the log waits for it no longer.
+  void close() noexcept { is_closed_.store(true, std::memory_order_relaxed); }
+  /// Whether anybody waits for the engine, the log too.
+  [[nodiscard]] bool is_awaited() const noexcept {
+    return awaited_.load(std::memory_order_relaxed) > 0 || full() || is_closed();
+  }
+  /// Returns when it is no longer full, or closed. An engine that has failed lets go of what it is given.
+  void wait() const {
+    while (full() && !is_closed())
       std::this_thread::sleep_for(step);
   }
 
 private:
+  [[nodiscard]] bool is_closed() const noexcept { return is_closed_.load(std::memory_order_relaxed); }
+
   static constexpr std::chrono::milliseconds step{1};
   const std::size_t limit_;
   std::atomic<std::size_t> bytes_{0};
   std::atomic<int> awaited_{0};
+  std::atomic<bool> is_closed_{false};
 };
 
 } // namespace glocal::actors

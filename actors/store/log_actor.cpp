@@ -24,8 +24,6 @@ namespace {
 /// The store's life before this one, which was told to end, may still hold the files.
 constexpr auto open_patience = 5s;
 constexpr auto open_pause = 50ms;
-/// The engine is not waited for longer: a second of it is a hundred megabytes.
-constexpr std::chrono::milliseconds backlog_patience{1000};
 /// A sync and what follows from it, on all nodes, costs as much processor time as tens of records do. So what many wait
 /// for may wait so long for others; who writes alone waits for nobody. Without it three nodes on two processors take
 /// all of them whatever the load, and a virtual machine is held up for it by its host.
@@ -176,7 +174,7 @@ caf::result<messages::slot_erased> log_actor::erase(store::slot_id slot) {
   log_->append(slot, 0, store::encode(store::log_payload{store::log_install{}}));
   if (const auto synced = sync(); !synced)
     return fault(synced.error().message);
-  if (const auto released = log_->release(slot, ~store::log_index{0}); !released)
+  if (const auto released = release(slot, ~store::log_index{0}); !released)
     return fault(released.error().message);
   return messages::slot_erased{};
 }
@@ -189,7 +187,9 @@ void log_actor::flush() {
   if (!waiters_.empty()) {
     if (storage_.detached && backlog_->full()) {
       ++paced_;
-      backlog_->wait(backlog_patience);
+      meter_->begin(sync_meter::clock::now());
+      backlog_->wait();
+      meter_->end_other();
     }
     gate_->close_group(std::exchange(group_primaries_, 0), std::exchange(group_appends_, 0));
     usual_records_ += (static_cast<double>(group_records_) - usual_records_) / 8;
@@ -201,7 +201,7 @@ void log_actor::flush() {
       send(waiting.shard, std::move(waiting.done));
   }
   for (const auto& each : std::exchange(releases_, {}))
-    if (const auto released = log_->release(each.slot, each.index); !released)
+    if (const auto released = release(each.slot, each.index); !released)
       return fail(released.error().message);
   // Now, not when there is something to write: what comes meanwhile is the next group, and nobody has to wake this
   // thread for it.
@@ -218,6 +218,14 @@ expected<void, store::log_failure> log_actor::sync() {
   if (took >= sync_meter::slow)
     slow_syncs_ += took;
   return synced;
+}
+
+/// It renames or removes segments, and so waits for the disk.
+expected<void, store::log_failure> log_actor::release(store::slot_id slot, store::log_index index) {
+  meter_->begin(sync_meter::clock::now());
+  auto released = log_->release(slot, index);
+  meter_->end_other();
+  return released;
 }
 
 /// @param begun when the last sync did; @param to_beat from then on.

@@ -45,6 +45,7 @@ private:
   caf::result<store_messages::slot_erased> erase(store::slot_id slot);
   void flush();
   [[nodiscard]] expected<void, store::log_failure> sync();
+  [[nodiscard]] expected<void, store::log_failure> release(store::slot_id slot, store::log_index index);
   void await_group(std::chrono::steady_clock::time_point begun, std::chrono::nanoseconds to_beat);
   void fail(const std::string& why);
 

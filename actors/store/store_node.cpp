@@ -118,11 +118,11 @@ void store_node::look_at_disk() {
   const auto waits = std::chrono::floor<std::chrono::seconds>(syncs_->pending(sync_meter::clock::now()));
   const auto before = std::exchange(stall_, waits >= sync_meter::stalled ? waits : std::chrono::seconds{});
   if (before.count() == 0 && stall_.count() > 0)
-    spdlog::warn("the log waits for its disk, for {} s so far; slots go on without this node where they have two other "
+    spdlog::warn("the log waits for {}, for {} s so far; slots go on without this node where they have two other "
                  "copies. Look at the disk, and at who else writes to it",
-                 stall_.count());
+                 backlog_->full() ? "RocksDB to write what is committed" : "its disk", stall_.count());
   else if (before.count() > 0 && stall_.count() == 0)
-    spdlog::warn("the log's disk answers again, after {} s or a little more; `glocal store rebalance` brings back the "
+    spdlog::warn("the log goes on, after {} s or a little more; `glocal store rebalance` brings back the "
                  "slots that this node was primary of",
                  before.count());
 }
@@ -130,7 +130,9 @@ void store_node::look_at_disk() {
 std::string store_node::disk_state() const {
   if (!failure_.empty())
     return "failed: " + failure_;
-  return stall_.count() > 0 ? "stalled for " + std::to_string(stall_.count()) + " s" : "ok";
+  if (stall_.count() == 0)
+    return "ok";
+  return "stalled for " + std::to_string(stall_.count()) + (backlog_->full() ? " s behind RocksDB" : " s");
 }
 
 // Frames.
@@ -500,7 +502,7 @@ store::timestamp store_node::now() const {
 }
 
 void store_node::on_exit() {
-  backlog_->hurry();
+  backlog_->close();
   log_ = engine_ = register_ = {};
   shards_.clear();
   batches_.clear();
@@ -537,6 +539,7 @@ runtime::state_entries store_node::state_summary() const {
           {"scans", std::to_string(counters_.scans)},
           {"conflicts", std::to_string(counters_.conflicts)},
           {"leases_expired", std::to_string(counters_.leases_expired)},
+          {"backlog_bytes", std::to_string(backlog_->bytes())},
           {"disk", disk_state()}};
 }
 

@@ -219,7 +219,7 @@ private:
   std::set<store::slot_id> leaving_;
   /// Why a shard is out.
   std::string failure_;
-  /// How long the log had waited for its disk at the last tick, where that was too long; else 0.
+  /// How long the log had waited for disk or engine at the last tick, where that was too long; else 0.
   std::chrono::seconds stall_{};
   /// What the cluster has decided; null: nothing, as far as is known, which is so for certain when `is_placed_`.
   std::shared_ptr<const store::placement> placement_;

@@ -1,6 +1,6 @@
 #pragma once
-// How long the syncs of a node's log take, and how long the one under way has so far: while its disk hangs, the log
-// itself can tell nobody.
+// How long the syncs of a node's log take, and how long it has been waiting so far: while its disk or the engine hangs,
+// the log itself can tell nobody.
 //
 // Threading: the log writes, any number of threads read.
 
@@ -20,19 +20,21 @@ public:
   static constexpr std::chrono::seconds stalled{1};
 
   void begin(clock::time_point now) noexcept { begun_.store(now, std::memory_order_relaxed); }
-  /// @return how long it took. REQUIRES: one has begun.
+  /// Of a wait that was no sync, but holds up the next one.
+  void end_other() noexcept { begun_.store(none, std::memory_order_relaxed); }
+  /// Of a sync. @return how long it took. REQUIRES: one has begun.
   clock::duration end(clock::time_point now) noexcept {
     const auto took = now - begun_.exchange(none, std::memory_order_relaxed);
     durations_.record(took);
     return took;
   }
 
-  /// Of the sync that is under way; 0 when none is.
+  /// Of the wait that is under way; 0 when none is.
   [[nodiscard]] clock::duration pending(clock::time_point now) const noexcept {
     const auto begun = begun_.load(std::memory_order_relaxed);
     return begun < now ? now - begun : clock::duration{};
   }
-  /// Of those that have ended.
+  /// Of syncs that have ended.
   [[nodiscard]] const latency_buckets& durations() const noexcept { return durations_; }
 
 private:

@@ -338,7 +338,8 @@ void add_slot_meters(exposition& out, const actors::slot_meters& meters) {
   out.family("glocal_store_log_sync_duration_seconds", "histogram",
              "One write to the log and its sync, for all slots.");
   out.add({}, meters.log.durations());
-  out.family("glocal_store_log_sync_pending_seconds", "gauge", "How long the sync under way has taken so far, or 0.");
+  out.family("glocal_store_log_sync_pending_seconds", "gauge",
+             "How long the log has been waiting for its disk or for RocksDB, or 0.");
   out.add({}, std::chrono::duration<double>(meters.log.pending(std::chrono::steady_clock::now())).count());
 }
 

@@ -76,16 +76,15 @@ std::string store_report(const store::ring_node& node, store::slot_id slot_count
       head.add("watchers", number_of(*one, "watchers"));
       head.add("leases", number_of(*one, "leases"));
       head.add("disk", state_of(*one, "disk"));
+      head.add("engine_waiting_bytes", number_of(*one, "backlog_bytes"));
     }
     for (const auto* one : of_kind(records, "store log")) {
       head.add("log_bytes", number_of(*one, "held_bytes"));
       head.add("log_segments", number_of(*one, "segments"));
       head.add("log_sync_p99_us", number_of(*one, "sync_p99_us"));
     }
-    for (const auto* one : of_kind(records, "store engine")) {
-      head.add("engine_waiting_bytes", number_of(*one, "waiting_bytes"));
+    for (const auto* one : of_kind(records, "store engine"))
       head.add("engine_unflushed_bytes", number_of(*one, "unflushed_bytes"));
-    }
   }
   out.pop_back();
   for (const auto* one : of_kind(records, "store placement")) {

@@ -107,6 +107,27 @@ TEST_CASE("a node whose disk hangs says so, all slots go on without it, and it i
   end_and_check(load);
 }
 
+TEST_CASE("a node whose engine alone hangs says so, takes no more than its backlog has room for, and comes back") {
+  constexpr std::size_t memory_mib = 64, victim = 1;
+  store_processes cluster{{.program = GLOCALD, .memory_mib = memory_mib, .failing_disk = FAILING_DISK}};
+  cluster.await_whole(patience);
+  workload load{cluster, {}};
+  cluster.break_disk(victim, ETIMEDOUT, engine_files);
+  fill_engines(cluster, 0); // the backlog has half of that memory
+  cluster.await(patience, "nothing is said", [&] {
+    return cluster.is_stalled(victim) && cluster.words_of(victim).find("waits for RocksDB") != std::string::npos;
+  });
+  for (const unsigned seed : {2, 3})
+    fill_engines(cluster, 0, seed);
+  cluster.await(patience, "it is not left out", [&] { return cluster.is_left_out(victim); });
+  CHECK(cluster.backlog_bytes(victim) > (memory_mib << 20) / 2);
+  CHECK(cluster.backlog_bytes(victim) < memory_mib << 20);
+  cluster.mend_disk(victim);
+  cluster.await_whole(patience);
+  cluster.await(patience, "it still complains", [&] { return !cluster.is_stalled(victim); });
+  end_and_check(load);
+}
+
 TEST_CASE("a full disk under the engine takes a node's replicas out, and it says so") {
   store_processes cluster{{.program = GLOCALD, .failing_disk = FAILING_DISK}};
   cluster.await_whole(patience);

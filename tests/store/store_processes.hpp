@@ -73,7 +73,7 @@ public:
                                                             const std::string& ending) const;
   /// Why its replicas are out; empty while they are not, or when it does not answer.
   [[nodiscard]] std::string disk_failure(std::size_t node) const;
-  /// Whether it says that its log waits for the disk, and has for long.
+  /// Whether it says that its log waits for disk or engine, and has for long.
   [[nodiscard]] bool is_stalled(std::size_t node) const {
     return state(node, "disk", "store node").starts_with("stalled");
   }
@@ -95,6 +95,8 @@ public:
   [[nodiscard]] std::size_t primaries(std::size_t node) const;
   /// Of rows that a node has in memory; 0 when it does not answer.
   [[nodiscard]] std::size_t memory_bytes(std::size_t node) const;
+  /// Of what is committed at a node and not in its engine yet.
+  [[nodiscard]] std::size_t backlog_bytes(std::size_t node) const { return number(node, "backlog_bytes"); }
   /// The others serve all slots, and none of these has it for a member. It is not asked itself.
   [[nodiscard]] bool is_left_out(std::size_t node) const;
   /// The sum of all slots' epochs.
