@@ -20,7 +20,10 @@ namespace {
 constexpr auto patience = 90s;
 const std::string log_files = ".store-log/", engine_files = ".store/";
 
-/// More than engines keep before they write it to their disks.
+/// Of a node. Half of it may wait for the engine, which writes a quarter at a time.
+constexpr std::size_t memory_mib = 64;
+
+/// 40 MB: more than engines with `memory_mib` keep before they write it to their disks.
 void fill_engines(const store_processes& cluster, std::size_t through, unsigned seed = 1) {
   std::mt19937 random{seed};
   for (int row = 0; row < 160; ++row) {
@@ -108,17 +111,17 @@ TEST_CASE("a node whose disk hangs says so, all slots go on without it, and it i
 }
 
 TEST_CASE("a node whose engine alone hangs says so, takes no more than its backlog has room for, and comes back") {
-  constexpr std::size_t memory_mib = 64, victim = 1;
+  constexpr std::size_t victim = 1;
   store_processes cluster{{.program = GLOCALD, .memory_mib = memory_mib, .failing_disk = FAILING_DISK}};
   cluster.await_whole(patience);
   workload load{cluster, {}};
   cluster.break_disk(victim, ETIMEDOUT, engine_files);
-  fill_engines(cluster, 0); // the backlog has half of that memory
+  for (const unsigned seed : {1, 2})
+    fill_engines(cluster, 0, seed);
   cluster.await(patience, "nothing is said", [&] {
     return cluster.is_stalled(victim) && cluster.words_of(victim).find("waits for RocksDB") != std::string::npos;
   });
-  for (const unsigned seed : {2, 3})
-    fill_engines(cluster, 0, seed);
+  fill_engines(cluster, 0, 3);
   cluster.await(patience, "it is not left out", [&] { return cluster.is_left_out(victim); });
   CHECK(cluster.backlog_bytes(victim) > (memory_mib << 20) / 2);
   CHECK(cluster.backlog_bytes(victim) < memory_mib << 20);
@@ -129,12 +132,11 @@ TEST_CASE("a node whose engine alone hangs says so, takes no more than its backl
 }
 
 TEST_CASE("a full disk under the engine takes a node's replicas out, and it says so") {
-  store_processes cluster{{.program = GLOCALD, .failing_disk = FAILING_DISK}};
+  store_processes cluster{{.program = GLOCALD, .memory_mib = memory_mib, .failing_disk = FAILING_DISK}};
   cluster.await_whole(patience);
   workload load{cluster, {}};
   cluster.break_disk(1, ENOSPC, engine_files);
-  for (const unsigned seed : {1, 2})
-    fill_engines(cluster, 0, seed);
+  fill_engines(cluster, 0);
   cluster.await(patience, "nothing is said",
                 [&] { return cluster.disk_failure(1).find("make room") != std::string::npos; });
   load.await_progress(200, patience);
@@ -163,7 +165,7 @@ TEST_CASE("where a file system refuses writes past the kernel's cache, the log g
 
 TEST_CASE("a node with a damaged file does not start and says which, and without its directory it is as new") {
   const etcd_cluster etcd;
-  store_processes cluster{{.program = GLOCALD, .etcd = etcd.endpoints()}};
+  store_processes cluster{{.program = GLOCALD, .etcd = etcd.endpoints(), .memory_mib = memory_mib}};
   cluster.await_whole(patience);
   workload load{cluster, {}};
   load.await_progress(200, patience);
