@@ -53,6 +53,11 @@ slot_table::slot_table(slot_image image)
 
 row_result slot_table::apply(const operation_view& op, std::span<const lease_record> grants, std::uint64_t stamp,
                              changes& out, bool is_told) {
+  // A get changes nothing but a lapsed row, so backups need not read their disks for it.
+  if (op.what == operation_view::kind::get && !is_told && !has_lapsed_rows()) {
+    ++counters_.gets;
+    return {};
+  }
   const auto* row = op.what == operation_view::kind::erase && op.expected ? find_lapsed(op) : nullptr;
   if (row == nullptr)
     row = find(op.table, op.key);

@@ -77,6 +77,12 @@ public:
     leased_rows rows;
   };
 
+  /// Where cold rows are, and how far the table relied on the engine when it said so.
+  struct cold_source {
+    std::shared_ptr<const stored_rows> rows;
+    revision flushed = 0;
+  };
+
   /// Reads what is cold from `image.stored`. Where that is null, everything stays in memory.
   explicit slot_table(slot_image image);
 
@@ -84,7 +90,8 @@ public:
 
   /// Does `op`. A lease it names must be held or among `grants`, which also renew it; `stamp` becomes the version of
   /// leases that are attached or renewed. Counts into counters().
-  /// @param is_told whether anybody wants to know what was found: else a write's result is its code alone.
+  /// @param is_told whether anybody wants to know what was found: else a write's result is its code alone, and a get's
+  /// says nothing.
   row_result apply(const operation_view& op, std::span<const lease_record> grants, std::uint64_t stamp, changes& out,
                    bool is_told = true);
   row_result apply(const operation& op, std::span<const lease_record> grants, std::uint64_t stamp, changes& out) {
@@ -125,6 +132,14 @@ public:
   /// nobody read lately, and only of those that have not changed since revision `flushed`, which the engine has.
   /// To be called again and again: it looks at a few hundred rows, and at some more for each that came meanwhile.
   void trim(revision flushed, std::size_t keep);
+  /// Whether to look for the key would ask the engine.
+  [[nodiscard]] bool may_be_cold(table in, std::string_view key) const {
+    return rows_of(in).cold > 0 && !is_outdated(in, key);
+  }
+  [[nodiscard]] cold_source source() const { return {stored_, flushed_}; }
+  /// Brings a cold row into memory that another thread has read, unless it may have changed since.
+  /// REQUIRES: its key may_be_cold() when source() said `from`, and was looked for there afterwards.
+  void take_back(const cold_source& from, shared_entry row);
   [[nodiscard]] std::size_t memory_bytes() const noexcept { return memory_bytes_; }
   [[nodiscard]] std::size_t cold_count() const noexcept { return cold_count_; }
 

@@ -44,6 +44,12 @@ const row_index::row* slot_table::find_cold(table in, std::string_view key) {
   return stored ? &warm(std::move(stored)) : nullptr;
 }
 
+/// A key that has changed since stays outdated until `flushed_` grows.
+void slot_table::take_back(const cold_source& from, shared_entry row) {
+  if (from.rows == stored_ && from.flushed == flushed_ && !is_outdated(row.table(), row.key()))
+    warm(std::move(row)).is_used = true;
+}
+
 const row_index::row& slot_table::warm(shared_entry stored) {
   --rows_of(stored.table()).cold;
   --cold_count_;

@@ -94,6 +94,8 @@ TEST_CASE("a slot's table does what a sorted map does, through any operations") 
   table_on_disk stored;
   auto& subject = stored.subject;
   std::pair<checkpoint, model> earlier;
+  // Rows that another thread has read, and that come back after whatever happens meanwhile.
+  std::vector<std::pair<slot_table::cold_source, shared_entry>> under_way;
   std::size_t cold = 0;
   model expected;
   revision index = 0;
@@ -109,6 +111,9 @@ TEST_CASE("a slot's table does what a sorted map does, through any operations") 
         expected.insert_or_assign({in, key}, entry{in, key, value, ++index, lease});
     };
     const std::vector<lease_record> grants{{lease, 5s}};
+    if (subject.may_be_cold(in, key))
+      if (auto row = subject.source().rows->find(in, key))
+        under_way.emplace_back(subject.source(), std::move(row));
     switch (roll(7)) {
     case 0:
     case 1:
@@ -175,6 +180,9 @@ TEST_CASE("a slot's table does what a sorted map does, through any operations") 
       subject.trim(stored.applied, roll(10'000));
     if (roll(20) == 0)
       stored.apply();
+    if (roll(30) == 0)
+      for (auto& [source, row] : std::exchange(under_way, {}))
+        subject.take_back(source, std::move(row));
     cold += subject.cold_count();
     const auto found = subject.read(in, key);
     const auto wanted = expected.find({in, key});
@@ -290,6 +298,21 @@ TEST_CASE_METHOD(table_on_disk, "the cold rows of a lease that has ended are era
     CHECK_THROWS_AS(subject.sweep(10), rows_lost);
     CHECK_THROWS_AS(subject.end_lease(8, work, 10), rows_lost);
   }
+}
+
+TEST_CASE("a cold row that was read elsewhere is in memory, and a get that nobody is told of reads nothing") {
+  table_on_disk stored;
+  auto& subject = stored.subject;
+  REQUIRE(stored.run(put_op{table::flows, "k", "v"}).ok());
+  stored.flush(0);
+  REQUIRE(subject.may_be_cold(table::flows, "k"));
+  const auto source = subject.source();
+  const auto row = source.rows->find(table::flows, "k");
+  stored.disk->unreadable = true;
+  const operation get = get_op{table::flows, "k"};
+  CHECK_NOTHROW(subject.apply(view_of(get), {}, 1, stored.work, false));
+  subject.take_back(source, row);
+  CHECK(subject.read(table::flows, "k").found.value() == "v");
 }
 
 TEST_CASE("many reads at once find what each finds alone, whatever their tables") {

@@ -58,11 +58,11 @@ caf::behavior shard_actor::make_behavior() {
       [this](messages::hold_slot& begun) { hold(begun); },
       [this](messages::shard_input& input) {
         for (auto& [slot, event] : input.events)
-          if (holds(slot))
-            take(*slots_[slot], std::move(event));
-          else
-            refuse(slot, event);
+          if (!park(slot, event))
+            take_or_refuse(slot, std::move(event));
+        begin_wave();
       },
+      [this](row_lookups& done) { on_looked_up(done); },
       [this](messages::replica_input& input) {
         for (auto& message : input.messages)
           if (holds(message.slot)) {
@@ -164,8 +164,10 @@ void shard_actor::take_if_held(store::slot_id slot, store::replica_event&& event
     take(*slots_[slot], std::move(event));
 }
 
-/// The node asked before it heard that the slot has left.
-void shard_actor::refuse(store::slot_id slot, const store::replica_event& event) {
+/// The node may have asked before it heard that the slot has left.
+void shard_actor::take_or_refuse(store::slot_id slot, store::replica_event&& event) {
+  if (holds(slot))
+    return take(*slots_[slot], std::move(event));
   const auto answer = [&](store::request_id request) {
     output_.answers.emplace_back(slot, store::refuse_action{request, store::store_error::unavailable});
     end_turn_later();
@@ -239,7 +241,10 @@ void shard_actor::greet_neighbours(store::timestamp now) {
 void shard_actor::tick(store::timestamp now) {
   now_ = now;
   greet_neighbours(now);
+  if (is_wave_overdue())
+    unpark();
   memory_bytes_ = 0;
+  has_cold_rows_ = false;
   std::vector<store::slot_id> over;
   for (const auto& slot : slots_) {
     if (!slot)
@@ -248,6 +253,7 @@ void shard_actor::tick(store::timestamp now) {
     bool is_news = true;
     or_fail([&] { is_news = slot->replica.tick(now); });
     const auto& table = slot->replica.table();
+    has_cold_rows_ |= table.cold_count() > 0;
     if (std::exchange(slot->counted, table.index()) != table.index()) {
       count_rows(*slot);
       is_news = true;
@@ -528,6 +534,7 @@ void shard_actor::on_exit() {
   for (const auto& slot : slots_)
     if (slot)
       records().retire(slot->record->id);
+  readers_.clear();
   around_ = {};
 }
 

@@ -14,6 +14,8 @@
 //
 // What a slot sends to the log keeps its order: while a snapshot is being installed in the engine, its log waits.
 //
+// Gets of cold rows wait for readers on other threads, not the shard for the disk (shard_actor_cold_reads.cpp).
+//
 // Messages: hold_slot, shard_input, replica_input, confirm_answer, shard_tick, snapshot_slot, peer_trusted_atom (a node
 // is there) and peer_down_atom from the node; what disks and register answer (messages.hpp). Each slot has a record of
 // its own in the inspector, `store/slot/N`.
@@ -21,11 +23,13 @@
 #include "actors/store/engine_backlog.hpp"
 #include "actors/store/group_gate.hpp"
 #include "actors/store/messages.hpp"
+#include "actors/store/row_reader.hpp"
 #include "runtime/observed.hpp"
 #include "runtime/transport.hpp"
 #include "store/replica.hpp"
 
 #include <chrono>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -46,6 +50,8 @@ struct shard_surroundings {
   std::size_t memory_bytes = ~std::size_t{0};
   /// Of the node.
   std::shared_ptr<store::epoch_count> epochs;
+  /// As store_storage::detached.
+  bool has_detached_readers = true;
   std::shared_ptr<store::catch_up_turns> turns = std::make_shared<store::catch_up_turns>();
 };
 
@@ -100,7 +106,7 @@ private:
   void hold(store_messages::hold_slot& begun);
   static void count_rows(held_slot& slot);
   void take(held_slot& slot, store::replica_event&& event);
-  void refuse(store::slot_id slot, const store::replica_event& event);
+  void take_or_refuse(store::slot_id slot, store::replica_event&& event);
   void fail(const std::string& why);
   template <class What>
   void or_fail(What&& what);
@@ -137,6 +143,15 @@ private:
   [[nodiscard]] runtime::state_entries summary_of(const held_slot& slot) const;
   [[nodiscard]] runtime::observatory& records() const;
 
+  // shard_actor_cold_reads.cpp
+  [[nodiscard]] bool park(store::slot_id id, store::replica_event& event);
+  void begin_wave();
+  [[nodiscard]] const caf::actor& reader(std::size_t number);
+  void on_looked_up(row_lookups& done);
+  [[nodiscard]] bool is_wave_overdue() const noexcept;
+  void unpark();
+  [[nodiscard]] bool is_readable(store::slot_id slot) const noexcept { return holds(slot) && failure_.empty(); }
+
   const std::uint16_t number_;
   shard_surroundings around_;
   /// By their numbers; null where another shard or only other nodes have it.
@@ -159,6 +174,19 @@ private:
   std::size_t engine_waits_ = 0;
   /// Of all slots' rows, at the last tick.
   std::size_t memory_bytes_ = 0;
+  bool has_cold_rows_ = false;
+  struct parked_batch {
+    store::slot_id slot = 0;
+    store::batch_event batch;
+    /// Of its operations, those that a wave has seen to.
+    std::size_t asked = 0;
+  };
+  /// As they came; and how many each slot has among them.
+  std::deque<parked_batch> parked_;
+  std::map<store::slot_id, std::size_t> parked_slots_;
+  std::vector<caf::actor> readers_;
+  std::size_t busy_readers_ = 0;
+  store::timestamp wave_begun_{};
   /// Nodes that replicas here talk to.
   struct neighbour {
     neighbour(const store::node_name& name, std::uint64_t first_round) : node{name}, rounds{first_round} {}

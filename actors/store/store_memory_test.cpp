@@ -66,6 +66,38 @@ TEST_CASE_METHOD(small_memory, "what memory does not hold is read from disk, and
   CHECK(sum("store shard", "memory_bytes") <= 3 * memory_bytes);
 }
 
+TEST_CASE_METHOD(small_memory, "gets of cold rows are shared among readers") {
+  store::batch gets;
+  for (std::size_t i = 0; i < row_count / 2; ++i)
+    gets.push_back(store::get_op{table::user, key(i)});
+  const auto results = probe.execute(gets);
+  REQUIRE(results);
+  for (std::size_t i = 0; i < gets.size(); ++i)
+    CHECK(results->at(i).found->value == text(i));
+  CHECK(sum("store reader", "found") > gets.size() / 2);
+  CHECK(states("store reader", "found").size() > 12);
+  CHECK(sum("store shard", "parked") == 0);
+}
+
+TEST_CASE_METHOD(small_memory, "a write does not overtake its caller's get of a cold row") {
+  // So many waves that a write has the time to commit meanwhile.
+  store::batch gets;
+  for (std::size_t i = 4000; i-- > 0;)
+    gets.push_back(store::get_op{table::user, i < 10 ? key(i) : "absent" + std::to_string(i)});
+  std::vector<store::op_result> found;
+  user->execute(gets, [&](auto results) { found = std::move(*results); });
+  while (std::ranges::count(sim.observatory().snapshot(), "store reader", &runtime::actor_record::kind) == 0)
+    REQUIRE(sim.step());
+  for (std::size_t i = 0; i < 10; ++i)
+    user->execute({store::put_op{table::user, key(i), "later"}}, [](const auto&) {});
+  sim.advance(100ms);
+  REQUIRE(found.size() == gets.size());
+  for (std::size_t i = 0; i < 10; ++i) {
+    CHECK(found[found.size() - 1 - i].found->value.size() == value_bytes);
+    CHECK(value(table::user, key(i)) == "later");
+  }
+}
+
 TEST_CASE_METHOD(small_memory, "a node that restarts, and one with an empty disk, get all of it within their memory") {
   kill("s1");
   start("s1");

@@ -23,9 +23,17 @@ void store_node::start(messages::loaded_slots& loaded) {
   incarnation_ = loaded.incarnation;
   lives_ = std::move(loaded.lives);
   const auto shards = std::clamp<std::size_t>(settings_.shards, 1, states_.size());
-  const shard_surroundings around{
-      caf::actor_cast<caf::actor>(this), log_,   engine_, register_, backlog_, gate_, transport_, settings_.leave_after,
-      storage_.memory_bytes / shards,    epochs_};
+  const shard_surroundings around{caf::actor_cast<caf::actor>(this),
+                                  log_,
+                                  engine_,
+                                  register_,
+                                  backlog_,
+                                  gate_,
+                                  transport_,
+                                  settings_.leave_after,
+                                  storage_.memory_bytes / shards,
+                                  epochs_,
+                                  storage_.detached};
   for (std::size_t i = 0; i < shards; ++i)
     shards_.push_back(spawn<shard_actor, caf::linked>(i, around));
   for (auto& [slot, recovered] : loaded.slots)

@@ -3,7 +3,8 @@
 //
 // While the file that GLOCAL_DISK_FAULT names is there, writes and syncs of files that it is about fail. It holds an
 // errno and a part of their path: "28 .store-log/". With EINVAL only writes past the kernel's cache fail, as those do
-// whose blocks a file system does not like. With ETIMEDOUT none fails: they wait until the file is gone.
+// whose blocks a file system does not like. With ETIMEDOUT none fails: they wait until the file is gone, and so do
+// reads.
 
 #include <cerrno>
 #include <cstddef>
@@ -48,14 +49,18 @@ int fault_of(int fd, bool is_write) {
   return what != EINVAL || (is_write && passes_cache(fd)) ? what : 0;
 }
 
-template <class Result, class... Arguments>
-Result unless_it_fails(const char* name, int fd, Arguments... arguments) {
-  constexpr bool is_write = sizeof...(arguments) > 0;
+int fault_after_hang(int fd, bool is_write) {
   constexpr useconds_t between_looks = 5000;
   auto fault = fault_of(fd, is_write);
   for (; fault == ETIMEDOUT; fault = fault_of(fd, is_write))
     ::usleep(between_looks);
-  if (fault != 0) {
+  return fault;
+}
+
+template <class Result, class... Arguments>
+Result unless_it_fails(const char* name, int fd, Arguments... arguments) {
+  constexpr bool is_write = sizeof...(arguments) > 0;
+  if (const auto fault = fault_after_hang(fd, is_write); fault != 0) {
     errno = fault;
     return -1;
   }
@@ -74,6 +79,10 @@ ssize_t pwrite(int fd, const void* from, size_t size, off_t offset) {
 }
 ssize_t pwrite64(int fd, const void* from, size_t size, off64_t offset) {
   return unless_it_fails<ssize_t>("pwrite64", fd, from, size, offset);
+}
+ssize_t pread(int fd, void* to, size_t size, off_t offset) {
+  (void)fault_after_hang(fd, false);
+  return next<ssize_t (*)(int, void*, size_t, off_t)>("pread")(fd, to, size, offset);
 }
 int fsync(int fd) {
   return unless_it_fails<int>("fsync", fd);

@@ -23,10 +23,10 @@ const std::string log_files = ".store-log/", engine_files = ".store/";
 /// Of a node. Half of it may wait for the engine, which writes a quarter at a time.
 constexpr std::size_t memory_mib = 64;
 
-/// 40 MB: more than engines with `memory_mib` keep before they write it to their disks.
-void fill_engines(const store_processes& cluster, std::size_t through, unsigned seed = 1) {
+/// By default 40 MB: more than engines with `memory_mib` keep before they write it to their disks.
+void fill_engines(const store_processes& cluster, std::size_t through, unsigned seed = 1, int rows = 160) {
   std::mt19937 random{seed};
-  for (int row = 0; row < 160; ++row) {
+  for (int row = 0; row < rows; ++row) {
     std::string value(250'000, ' ');
     for (auto& letter : value) // nothing that compresses
       letter = static_cast<char>('0' + random() % 64);
@@ -129,6 +129,24 @@ TEST_CASE("a node whose engine alone hangs says so, takes no more than its backl
   cluster.await_whole(patience);
   cluster.await(patience, "it still complains", [&] { return !cluster.is_stalled(victim); });
   end_and_check(load);
+}
+
+TEST_CASE("cold rows that a node's disk does not give are read at the others") {
+  constexpr std::size_t victim = 1;
+  store_processes cluster{{.program = GLOCALD, .memory_mib = memory_mib, .failing_disk = FAILING_DISK}};
+  cluster.await_whole(patience);
+  constexpr int rows = 400;
+  fill_engines(cluster, 0, 1, rows);
+  cluster.await(patience, "all rows stay in memory", [&] { return cluster.memory_bytes(victim) <= memory_mib << 20; });
+  const auto epochs = cluster.epochs();
+  cluster.break_disk(victim, ETIMEDOUT, ".sst");
+  for (int row = 0; row < rows; ++row)
+    REQUIRE(cluster.post(0, "batch",
+                         R"({"timeout_ms": 9000, "operations": [{"operation": "get", "table": "user", "key": ")" +
+                             std::to_string(row) + R"("}]})") == 200);
+  cluster.mend_disk(victim);
+  cluster.await_whole(patience);
+  CHECK(cluster.epochs() > epochs);
 }
 
 TEST_CASE("a full disk under the engine takes a node's replicas out, and it says so") {
