@@ -79,17 +79,19 @@ TEST_CASE_METHOD(small_memory, "gets of cold rows are shared among readers") {
   CHECK(sum("store shard", "parked") == 0);
 }
 
-TEST_CASE_METHOD(small_memory, "a write does not overtake its caller's get of a cold row") {
+TEST_CASE_METHOD(small_memory, "a write does not overtake a get of a cold row that its slot got before") {
   // So many waves that a write has the time to commit meanwhile.
   store::batch gets;
   for (std::size_t i = 4000; i-- > 0;)
     gets.push_back(store::get_op{table::user, i < 10 ? key(i) : "absent" + std::to_string(i)});
+  // The reader's own client would hold its writes back for a while.
+  remote_store writer{sim.own(sim.system().spawn<store_user>("writer", hosts.at("s1").client))};
   std::vector<store::op_result> found;
   user->execute(gets, [&](auto results) { found = std::move(*results); });
   while (std::ranges::count(sim.observatory().snapshot(), "store reader", &runtime::actor_record::kind) == 0)
     REQUIRE(sim.step());
   for (std::size_t i = 0; i < 10; ++i)
-    user->execute({store::put_op{table::user, key(i), "later"}}, [](const auto&) {});
+    writer.execute({store::put_op{table::user, key(i), "later"}}, [](const auto&) {});
   sim.advance(100ms);
   REQUIRE(found.size() == gets.size());
   for (std::size_t i = 0; i < 10; ++i) {
