@@ -1,7 +1,7 @@
 # The federated store's actors: clients, store nodes with their shards and disk, digests.
 glocal_library(glocal_actors_store
   SOURCES actor_store.cpp client_batch.cpp client_watches.cpp digest_actor.cpp embedded_register.cpp engine_actor.cpp etcd_registers.cpp etcd_store_client.cpp
-          group_gate.cpp log_actor.cpp placement_actor.cpp register_actor.cpp row_reader.cpp shard_actor.cpp shard_actor_cold_reads.cpp
+          group_gate.cpp log_actor.cpp placement_actor.cpp register_actor.cpp row_reader.cpp shard_actor.cpp shard_actor_cold_rows.cpp
           shard_actor_records.cpp slot_meters.cpp store_cache.cpp store_client.cpp
           store_client_leases.cpp store_client_routes.cpp store_client_scans.cpp store_node.cpp store_node_slots.cpp store_node_watches.cpp watch_queue.cpp
   LINKS glocal_model glocal_policy glocal_store glocal_store_etcd glocal_runtime)

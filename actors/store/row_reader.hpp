@@ -1,6 +1,6 @@
 #pragma once
 // Reads cold rows for a shard, which has several of them: a disk answers many reads at once in the time of one, and the
-// shard goes on meanwhile (shard_actor_cold_reads.cpp).
+// shard goes on meanwhile (shard_actor_cold_rows.cpp).
 //
 // Spawn it detached: a read blocks its thread. Message: row_lookups, which is answered with itself.
 

@@ -58,19 +58,22 @@ caf::behavior shard_actor::make_behavior() {
       [this](messages::hold_slot& begun) { hold(begun); },
       [this](messages::shard_input& input) {
         for (auto& [slot, event] : input.events)
-          if (!park(slot, event))
-            take_or_refuse(slot, std::move(event));
+          take_or_park(slot, std::move(event));
         begin_wave();
       },
       [this](row_lookups& done) { on_looked_up(done); },
       [this](messages::replica_input& input) {
+        const auto from = input.messages.front().from.node;
         for (auto& message : input.messages)
-          if (holds(message.slot)) {
-            auto& slot = *slots_[message.slot];
+          if (const auto id = message.slot; may_park()) {
+            take_or_park(id, std::move(message));
+          } else if (holds(id)) {
+            auto& slot = *slots_[id];
             or_fail([&] { slot.replica.take(message); });
             touch(slot);
           }
-        hear(input.messages.front().from.node);
+        begin_wave();
+        hear(from);
       },
       [this](const messages::confirm_answer& answer) { on_confirm_answer(answer); },
       [this](const messages::shard_tick& passed) { tick(passed.now); },

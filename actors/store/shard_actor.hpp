@@ -14,7 +14,7 @@
 //
 // What a slot sends to the log keeps its order: while a snapshot is being installed in the engine, its log waits.
 //
-// Gets of cold rows wait for readers on other threads, not the shard for the disk (shard_actor_cold_reads.cpp).
+// What needs cold rows waits for readers on other threads, not the shard for the disk (shard_actor_cold_rows.cpp).
 //
 // Messages: hold_slot, shard_input, replica_input, confirm_answer, shard_tick, snapshot_slot, peer_trusted_atom (a node
 // is there) and peer_down_atom from the node; what disks and register answer (messages.hpp). Each slot has a record of
@@ -143,8 +143,9 @@ private:
   [[nodiscard]] runtime::state_entries summary_of(const held_slot& slot) const;
   [[nodiscard]] runtime::observatory& records() const;
 
-  // shard_actor_cold_reads.cpp
-  [[nodiscard]] bool park(store::slot_id id, store::replica_event& event);
+  // shard_actor_cold_rows.cpp
+  [[nodiscard]] bool may_park() const noexcept { return has_cold_rows_ || !parked_.empty(); }
+  void take_or_park(store::slot_id id, store::replica_event&& event);
   void begin_wave();
   [[nodiscard]] const caf::actor& reader(std::size_t number);
   void on_looked_up(row_lookups& done);
@@ -175,14 +176,14 @@ private:
   /// Of all slots' rows, at the last tick.
   std::size_t memory_bytes_ = 0;
   bool has_cold_rows_ = false;
-  struct parked_batch {
+  struct parked_event {
     store::slot_id slot = 0;
-    store::batch_event batch;
-    /// Of its operations, those that a wave has seen to.
-    std::size_t asked = 0;
+    store::replica_event event;
+    /// Of its operations, those whose rows no wave has seen to yet.
+    std::vector<store::operation_view> unasked;
   };
   /// As they came; and how many each slot has among them.
-  std::deque<parked_batch> parked_;
+  std::deque<parked_event> parked_;
   std::map<store::slot_id, std::size_t> parked_slots_;
   std::vector<caf::actor> readers_;
   std::size_t busy_readers_ = 0;

@@ -79,6 +79,23 @@ TEST_CASE_METHOD(small_memory, "gets of cold rows are shared among readers") {
   CHECK(sum("store shard", "parked") == 0);
 }
 
+TEST_CASE_METHOD(small_memory,
+                 "readers bring the cold rows that are erased, at backups too, and a new row needs none") {
+  REQUIRE(op(store::put_if_absent_op{table::user, "new", "value"})->ok());
+  sim.advance(1s);
+  CHECK(sum("store reader", "lookups") == 0);
+  const auto keys = sum("store slot", "keys");
+  store::batch erases;
+  for (std::size_t i = 0; i < row_count; ++i)
+    erases.push_back(store::erase_op{table::user, key(i)});
+  const auto results = probe.execute(erases);
+  REQUIRE(results);
+  CHECK(std::ranges::all_of(*results, &store::op_result::ok));
+  CHECK(sum("store reader", "found") > 2 * row_count);
+  sim.advance(1s);
+  CHECK(sum("store slot", "keys") == keys - 3 * row_count);
+}
+
 TEST_CASE_METHOD(small_memory, "a write does not overtake a get of a cold row that its slot got before") {
   // So many waves that a write has the time to commit meanwhile.
   store::batch gets;

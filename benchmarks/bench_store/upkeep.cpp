@@ -97,6 +97,17 @@ public:
     expect_rows(rows_ - sweep(cluster_, rows_, [](std::size_t n) { return store::get_op{table::flows, key_of(n)}; }));
   }
 
+  /// The oldest quarter of the flows end.
+  void erase() {
+    const auto ended = rows_ / 4;
+    // Where a request was repeated, the second time finds nothing.
+    (void)sweep(cluster_, ended, [](std::size_t n) { return store::erase_op{table::flows, key_of(n), std::nullopt}; });
+    const auto gone = sweep(cluster_, ended, [](std::size_t n) { return store::get_op{table::flows, key_of(n)}; });
+    const auto left = rows_ - gone;
+    rows_ -= ended;
+    expect_rows(left);
+  }
+
   /// The lease's owner dies.
   void expire() {
     renewer_ = {};
@@ -149,10 +160,10 @@ private:
 };
 
 constexpr std::pair<const char*, void (large_store::*)()> all_chores[] = {
-    {"rest", &large_store::rest},    {"scan", &large_store::scan},           {"watch", &large_store::watch},
-    {"pause", &large_store::pause},  {"restart", &large_store::restart},     {"wipe", &large_store::wipe},
-    {"drain", &large_store::drain},  {"rebalance", &large_store::rebalance}, {"read", &large_store::read},
-    {"expire", &large_store::expire}};
+    {"rest", &large_store::rest},   {"scan", &large_store::scan},           {"watch", &large_store::watch},
+    {"pause", &large_store::pause}, {"restart", &large_store::restart},     {"wipe", &large_store::wipe},
+    {"drain", &large_store::drain}, {"rebalance", &large_store::rebalance}, {"read", &large_store::read},
+    {"erase", &large_store::erase}, {"expire", &large_store::expire}};
 
 } // namespace
 

@@ -1,0 +1,114 @@
+// A client's batch, or entries from a primary, that will need cold rows are parked until readers have brought these
+// into memory, in waves of many at once. Later ones of the slot wait behind them, so their order stays. It decides when
+// a replica takes them, never what it finds: a row that is cold all the same, the replica reads itself.
+
+#include "actors/store/shard_actor.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace glocal::actors {
+namespace {
+
+/// Reads that the disk has at a time. With 1 ms for each, the largest request (4,096 rows) takes 0.26 s: within a
+/// client's attempt.
+constexpr std::size_t most_readers = 16;
+constexpr std::size_t lookups_of_a_wave = 8 * most_readers;
+/// Then the shard reads by itself. If the disk hangs, the node falls silent by that, and others take its slots over.
+constexpr std::chrono::seconds wave_patience{1};
+
+bool may_wait(const store::replica_event& event) {
+  const auto* message = std::get_if<store::replica_message>(&event);
+  return message != nullptr ? std::holds_alternative<store::append_message>(message->body)
+                            : std::holds_alternative<store::batch_event>(event);
+}
+
+/// Those that will probably have to read the disk. They look into `event`. REQUIRES: it may_wait().
+std::vector<store::operation_view> cold_operations(const store::replica_event& event, const store::slot_table& of) {
+  using kind = store::operation_view::kind;
+  std::vector<store::operation_view> out;
+  const auto* batch = std::get_if<store::batch_event>(&event);
+  const auto add = [&](const store::operation_view& op) {
+    const bool reads_no_row =
+        op.what == kind::put_if_absent ||             // mostly RocksDB's filters answer
+        (op.what == kind::get && batch == nullptr) || // slot_table::apply
+        (op.what == kind::erase && batch == nullptr && op.expected && of.has_lapsed_rows()); // a sweep
+    if (!reads_no_row && of.may_be_cold(op.table, op.key))
+      out.push_back(op);
+  };
+  if (batch != nullptr)
+    std::ranges::for_each(batch->operations, add);
+  else
+    for (const auto& entry : std::get<store::append_message>(std::get<store::replica_message>(event).body).entries)
+      if (entry->what.is_batch())
+        entry->what.for_each_operation(add);
+  return out;
+}
+
+} // namespace
+
+void shard_actor::take_or_park(store::slot_id id, store::replica_event&& event) {
+  if (!may_park() || !may_wait(event) || is_wave_overdue())
+    return take_or_refuse(id, std::move(event));
+  parked_event parked{id, std::move(event), {}};
+  if (is_readable(id))
+    parked.unasked = cold_operations(parked.event, at(id).replica.table());
+  if (parked.unasked.empty() && !parked_slots_.contains(id))
+    return take_or_refuse(id, std::move(parked.event));
+  ++parked_slots_[id];
+  parked_.push_back(std::move(parked));
+}
+
+void shard_actor::begin_wave() {
+  if (parked_.empty() || busy_readers_ > 0)
+    return;
+  std::vector<row_lookups> shares(most_readers);
+  std::size_t count = 0;
+  for (auto each = parked_.begin(); each != parked_.end() && count < lookups_of_a_wave; ++each)
+    for (auto& [slot, event, unasked] = *each; !unasked.empty() && count < lookups_of_a_wave; unasked.pop_back())
+      if (const auto& op = unasked.back(); is_readable(slot) && at(slot).replica.table().may_be_cold(op.table, op.key))
+        shares[count++ % most_readers].all.push_back(
+            {slot, at(slot).replica.table().source(), op.table, std::string{op.key}});
+  if (count == 0)
+    return unpark();
+  wave_begun_ = now_;
+  for (; busy_readers_ < std::min(count, most_readers); ++busy_readers_)
+    send(reader(busy_readers_), std::move(shares[busy_readers_]));
+}
+
+/// Made when it is first needed: a store that fits its memory has none.
+const caf::actor& shard_actor::reader(std::size_t number) {
+  if (number == readers_.size()) {
+    auto name = actor_name() + "/reader/" + std::to_string(number);
+    readers_.push_back(around_.has_detached_readers ? spawn<row_reader, caf::detached + caf::linked>(std::move(name))
+                                                    : spawn<row_reader, caf::linked>(std::move(name)));
+  }
+  return readers_[number];
+}
+
+void shard_actor::on_looked_up(row_lookups& done) {
+  for (auto& each : done.all)
+    if (each.found && is_readable(each.slot))
+      at(each.slot).replica.take_back(each.source, std::move(each.found));
+  if (--busy_readers_ > 0)
+    return;
+  unpark();
+  begin_wave();
+}
+
+bool shard_actor::is_wave_overdue() const noexcept {
+  return busy_readers_ > 0 && now_ - wave_begun_ >= wave_patience;
+}
+
+/// Those that have all their rows, or all while the readers are overdue. REQUIRES: else no wave is under way.
+void shard_actor::unpark() {
+  while (!parked_.empty() && (parked_.front().unasked.empty() || is_wave_overdue())) {
+    auto first = std::move(parked_.front());
+    parked_.pop_front();
+    if (--parked_slots_[first.slot] == 0)
+      parked_slots_.erase(first.slot);
+    take_or_refuse(first.slot, std::move(first.event));
+  }
+}
+
+} // namespace glocal::actors
