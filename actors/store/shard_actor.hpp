@@ -17,8 +17,8 @@
 // What needs cold rows waits for readers on other threads, not the shard for the disk (shard_actor_cold_rows.cpp).
 //
 // Messages: hold_slot, shard_input, replica_input, confirm_answer, shard_tick, snapshot_slot, peer_trusted_atom (a node
-// is there) and peer_down_atom from the node; what disks and register answer (messages.hpp). Each slot has a record of
-// its own in the inspector, `store/slot/N`.
+// is there) and peer_down_atom from the node; what disks and register answer (messages.hpp); row_lookups from readers.
+// Each slot has a record of its own in the inspector, `store/slot/N`.
 
 #include "actors/store/engine_backlog.hpp"
 #include "actors/store/group_gate.hpp"
