@@ -5,7 +5,9 @@
 
 #include <catch2/catch.hpp>
 
+#include <algorithm>
 #include <chrono>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -20,6 +22,8 @@ public:
   [[nodiscard]] virtual store& subject() = 0;
   /// Returns when every callback due has run.
   virtual void run_until_idle() = 0;
+  /// Runs until a call is `answered`. On virtual time an idle store has answered all; on real time it may not have.
+  virtual void await([[maybe_unused]] const std::function<bool()>& answered) { run_until_idle(); }
   /// Lets (virtual) time pass, then runs until idle.
   virtual void advance(std::chrono::milliseconds by) = 0;
 };
@@ -68,7 +72,7 @@ private:
   template <class T>
   T wait(std::optional<T>& out) {
     REQUIRE_FALSE(out); // never before the call returned
-    fixture_.run_until_idle();
+    fixture_.await([&] { return out.has_value(); });
     REQUIRE(out);
     return std::move(*out);
   }
@@ -311,9 +315,10 @@ inline void check_store_contract(contract_fixture& fixture) {
     contract_copy copy;
     (void)fixture.subject().watch(table::instances, "", [&](const watch_event& event) { copy.apply(event); });
     REQUIRE_FALSE(probe.grant(7, 10s));
+    batch all{put_op{table::instances, "stays", "v"}}; // at once: on real time the lease is running
     for (int i = 0; i < 20; ++i)
-      REQUIRE(probe.execute(put_op{table::instances, "i" + std::to_string(i), "v", 7})->ok());
-    REQUIRE(probe.execute(put_op{table::instances, "stays", "v"})->ok());
+      all.emplace_back(put_op{table::instances, "i" + std::to_string(i), "v", 7});
+    REQUIRE(std::ranges::all_of(*probe.execute(std::move(all)), &op_result::ok));
     fixture.advance(6s);
     REQUIRE_FALSE(probe.renew(7));
     fixture.advance(6s);

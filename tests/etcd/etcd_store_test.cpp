@@ -99,6 +99,7 @@ public:
           [&] { return put && heard_ == mark && store_->open_operations() == 0 && store_->watches_not_live() == 0; });
     }
   }
+  void await(const std::function<bool()>& answered) override { run_until(answered); }
   void advance(std::chrono::milliseconds by) override {
     run_for(by);
     run_until_idle();
