@@ -1,3 +1,4 @@
+#include "base/descriptor.hpp"
 #include "store/memory_engine.hpp"
 #include "store/rocksdb_engine.hpp"
 #include "store/rocksdb_engine_tables_test.hpp"
@@ -8,6 +9,9 @@
 #include <fstream>
 #include <random>
 #include <thread>
+
+#include <fcntl.h>
+#include <sys/uio.h>
 
 using namespace glocal;
 using namespace glocal::store;
@@ -196,6 +200,53 @@ TEST_CASE("rocksdb_engine replaces a slot by as many rows as make a file of thei
   CHECK(image.at == many.at);
   CHECK(disk->load(0)->entries.size() == 4);
   CHECK(disk->load(2)->entries.size() == 4);
+}
+
+TEST_CASE("what rocksdb_engine finds in caches is what it has, and where a block is in none it says nothing") {
+  const temporary_directory directory;
+  constexpr revision count = 20'000;
+  const auto key = [](revision i) { return "row " + std::to_string(i); };
+  const auto row = [&](revision i) {
+    return i % 2 == 0 ? shared_entry{table::flows, key(i), "v", i, 0} : shared_entry{};
+  };
+  slot_write many{1, count, {}};
+  for (revision i = 2; i <= count; i += 2)
+    many.mutations.emplace_back(put_entry{row(i)});
+  REQUIRE((*open_rocksdb(directory.path(), {"c", 256}))->write({&many, 1}, true));
+  (void)open_rocksdb(directory.path(), {"c", 256}); // which makes a table of its log
+  const descriptor file{::open(largest_table(directory.path()).path.c_str(), O_RDONLY | O_CLOEXEC)};
+  REQUIRE(file);
+  // With an engine that has read nothing yet.
+  const auto unknown_after = [&](const auto& prepare) {
+    const auto disk = *open_rocksdb(directory.path(), {"c", 256});
+    const auto rows = disk->rows(1);
+    prepare(*rows);
+    std::size_t unknown = 0;
+    for (revision i = 1; i <= count; ++i)
+      if (const auto found = rows->find_cached(table::flows, key(i)); !found)
+        ++unknown;
+      else if (*found != row(i))
+        FAIL(key(i));
+    return unknown;
+  };
+  SECTION("in RocksDB's") {
+    CHECK(unknown_after([&](const stored_rows& rows) {
+            for (revision i = 1; i <= count; ++i)
+              (void)rows.find(table::flows, key(i));
+          }) == 0);
+  }
+  SECTION("in none") {
+    CHECK(unknown_after([&](const auto&) {
+            REQUIRE(::fsync(file.get()) == 0);
+            REQUIRE(::posix_fadvise(file.get(), 0, 0, POSIX_FADV_DONTNEED) == 0);
+          }) > 0);
+  }
+  SECTION("in the kernel's, if the file system tells") {
+    std::string all(static_cast<std::size_t>(::lseek(file.get(), 0, SEEK_END)), 0);
+    const iovec to{all.data(), all.size()};
+    const auto unknown = unknown_after([&](const auto&) { REQUIRE(::preadv(file.get(), &to, 1, 0) > 0); });
+    CHECK((unknown == 0) == (::preadv2(file.get(), &to, 1, 0, RWF_NOWAIT) > 0));
+  }
 }
 
 TEST_CASE("memory_engine replaces a slot whole") {

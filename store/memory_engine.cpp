@@ -40,6 +40,9 @@ public:
     const auto at = rows.find({in, std::string{key}});
     return at == rows.end() ? shared_entry{} : at->second;
   }
+  std::optional<shared_entry> find_cached(table in, std::string_view key) const override {
+    return disk_->is_cached && !disk_->unreadable ? std::optional{find(in, key)} : std::nullopt;
+  }
   void scan(table in, std::string_view prefix, std::string_view from,
             const std::function<bool(const shared_entry&)>& visit) const override {
     const auto& rows = data().entries;

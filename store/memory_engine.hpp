@@ -33,6 +33,8 @@ struct memory_disk {
   std::set<slot_id> moved{};
   /// Set to make reads of rows fail.
   bool unreadable = false;
+  /// Set to have stored_rows::find_cached know all that can be read; else it knows nothing.
+  bool is_cached = false;
 
   [[nodiscard]] slot_id place_of(slot_id slot) const { return moved.contains(slot) ? other_place(slot) : slot; }
 

@@ -94,8 +94,14 @@ public:
   void add_tallies(std::vector<mutation>& out) { table_.add_tallies(out); }
   /// Lets go of rows that the engine has, towards `keep` bytes in memory; for each tick (slot_table::trim).
   void trim(std::size_t keep);
-  /// See slot_table::take_back.
-  void take_back(const slot_table::cold_source& from, shared_entry row) { table_.take_back(from, std::move(row)); }
+  // See slot_table. They change where rows are, and nothing that the replica says.
+  [[nodiscard]] bool fetch_cached(glocal::store::table in, std::string_view key) {
+    return table_.fetch_cached(in, key);
+  }
+  void take_back(const slot_table::cold_source& from, glocal::store::table in, std::string_view key,
+                 shared_entry found) {
+    table_.take_back(from, in, key, std::move(found));
+  }
   /// Of rows, with those of a snapshot that is coming in.
   [[nodiscard]] std::size_t memory_bytes() const noexcept {
     return table_.memory_bytes() + (incoming_ ? incoming_->state.memory_bytes() : 0);

@@ -3,6 +3,7 @@
 #include "base/bytes.hpp"
 #include "base/log.hpp"
 #include "store/engine_rows.hpp"
+#include "store/rocksdb_engine_env.hpp"
 #include "store/rocksdb_engine_file.hpp"
 #include "store/rocksdb_engine_merges.hpp"
 #include "store/rocksdb_engine_rows.hpp"
@@ -384,6 +385,7 @@ bool takes_direct_writes(rocksdb::Env& env, const std::filesystem::path& directo
 
 rocksdb::Options make_options(const std::filesystem::path& directory, std::size_t cache_bytes) {
   rocksdb::Options options;
+  options.env = &engine_env();
   options.create_if_missing = true;
   options.write_buffer_size = write_buffer_bytes;
   options.info_log = std::make_shared<complaints>();

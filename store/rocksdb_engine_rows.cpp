@@ -1,6 +1,7 @@
 #include "store/rocksdb_engine_rows.hpp"
 
 #include "store/engine_rows.hpp"
+#include "store/rocksdb_engine_env.hpp"
 
 #include <rocksdb/db.h>
 #include <rocksdb/perf_level.h>
@@ -31,15 +32,22 @@ public:
   }
 
   shared_entry find(table in, std::string_view key) const override {
-    merges_->note_lookup();
-    rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable); // of this thread: nobody reads what it would count
-    rocksdb::ReadOptions options;
-    options.snapshot = moment_;
     rocksdb::PinnableSlice found;
-    const auto status = db_->Get(options, db_->DefaultColumnFamily(), entry_key(place_, in, key), &found);
+    const auto status = get(in, key, found);
     if (status.IsNotFound())
       return {};
     check(status);
+    return row_of(in, key, found.ToStringView());
+  }
+
+  std::optional<shared_entry> find_cached(table in, std::string_view key) const override {
+    const without_waiting only_caches;
+    rocksdb::PinnableSlice found;
+    const auto status = get(in, key, found);
+    if (status.IsNotFound())
+      return shared_entry{};
+    if (!status.ok() || found.size() < entry_header_bytes)
+      return std::nullopt;
     return row_of(in, key, found.ToStringView());
   }
 
@@ -71,6 +79,14 @@ public:
   }
 
 private:
+  [[nodiscard]] rocksdb::Status get(table in, std::string_view key, rocksdb::PinnableSlice& found) const {
+    merges_->note_lookup();
+    rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable); // of this thread: nobody reads what it would count
+    rocksdb::ReadOptions options;
+    options.snapshot = moment_;
+    return db_->Get(options, db_->DefaultColumnFamily(), entry_key(place_, in, key), &found);
+  }
+
   [[nodiscard]] shared_entry row_of(table in, std::string_view key, std::string_view record) const {
     if (record.size() < entry_header_bytes)
       throw_damaged();

@@ -16,6 +16,7 @@
 //
 // Files: slot_table.cpp (operations), slot_table_leases.cpp, slot_table_memory.cpp (what is cold).
 
+#include "store/absent_keys.hpp"
 #include "store/checkpoint.hpp"
 #include "store/erased_keys.hpp"
 #include "store/few.hpp"
@@ -134,12 +135,15 @@ public:
   void trim(revision flushed, std::size_t keep);
   /// Whether to look for the key would ask the engine.
   [[nodiscard]] bool may_be_cold(table in, std::string_view key) const {
-    return rows_of(in).cold > 0 && !is_outdated(in, key);
+    return rows_of(in).cold > 0 && !is_outdated(in, key) && !is_absent(in, key);
   }
+  /// Sees to it that the key can be looked for without the engine, as far as the engine's caches know it: its row comes
+  /// into memory, or it is known to be absent until the second trim() from now. False: it takes the disk.
+  [[nodiscard]] bool fetch_cached(table in, std::string_view key);
   [[nodiscard]] cold_source source() const { return {stored_, flushed_}; }
-  /// Brings a cold row into memory that another thread has read, unless it may have changed since.
-  /// REQUIRES: its key may_be_cold() when source() said `from`, and was looked for there afterwards.
-  void take_back(const cold_source& from, shared_entry row);
+  /// The same with what another thread has found on the disk, a row or none, unless that may have changed since.
+  /// REQUIRES: the key may_be_cold() when source() said `from`, and was looked for there afterwards.
+  void take_back(const cold_source& from, table in, std::string_view key, shared_entry found);
   [[nodiscard]] std::size_t memory_bytes() const noexcept { return memory_bytes_; }
   [[nodiscard]] std::size_t cold_count() const noexcept { return cold_count_; }
 
@@ -163,6 +167,8 @@ private:
     std::size_t cold = 0, memory_bytes = 0;
     /// Null until rows are to leave memory: a table that fits pays for none of it.
     std::unique_ptr<erased_keys> erased;
+    /// Null while there are none. They go when `flushed_` grows: a row that was written since may be cold from then on.
+    std::unique_ptr<absent_keys> absent;
     /// Up to here rows were erased and nothing was kept of it.
     revision forgotten = 0;
   };
@@ -190,6 +196,9 @@ private:
   [[nodiscard]] const row_index::row* find_cold(table in, std::string_view key);
   /// What the engine has of the key counts for nothing.
   [[nodiscard]] bool is_outdated(table in, std::string_view key) const;
+  [[nodiscard]] bool is_absent(table in, std::string_view key) const;
+  /// What the engine has of a key that is not outdated.
+  void note_found(table in, std::string_view key, shared_entry found);
   const row_index::row& insert(shared_entry added);
   void replace(const row_index::row& row, shared_entry now);
   void erase(const row_index::row& gone);

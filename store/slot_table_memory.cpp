@@ -37,17 +37,42 @@ bool slot_table::is_outdated(table in, std::string_view key) const {
   return rows.memory.find(key) != nullptr || rows.erased->has(key, flushed_);
 }
 
+bool slot_table::is_absent(table in, std::string_view key) const {
+  const auto& absent = rows_of(in).absent;
+  return absent != nullptr && absent->has(key);
+}
+
 const row_index::row* slot_table::find_cold(table in, std::string_view key) {
-  if (rows_of(in).erased->has(key, flushed_))
+  if (is_absent(in, key) || rows_of(in).erased->has(key, flushed_))
     return nullptr;
   auto stored = stored_->find(in, key);
   return stored ? &warm(std::move(stored)) : nullptr;
 }
 
+bool slot_table::fetch_cached(table in, std::string_view key) {
+  if (!may_be_cold(in, key))
+    return true;
+  auto found = stored_->find_cached(in, key);
+  if (found)
+    note_found(in, key, std::move(*found));
+  return found.has_value();
+}
+
 /// A key that has changed since stays outdated until `flushed_` grows.
-void slot_table::take_back(const cold_source& from, shared_entry row) {
-  if (from.rows == stored_ && from.flushed == flushed_ && !is_outdated(row.table(), row.key()))
-    warm(std::move(row)).is_used = true;
+void slot_table::take_back(const cold_source& from, table in, std::string_view key, shared_entry found) {
+  if (from.rows == stored_ && from.flushed == flushed_ && !is_outdated(in, key))
+    note_found(in, key, std::move(found));
+}
+
+void slot_table::note_found(table in, std::string_view key, shared_entry found) {
+  if (found) {
+    warm(std::move(found)).is_used = true;
+    return;
+  }
+  auto& absent = rows_of(in).absent;
+  if (absent == nullptr)
+    absent = std::make_unique<absent_keys>();
+  absent->add(key);
 }
 
 const row_index::row& slot_table::warm(shared_entry stored) {
@@ -72,7 +97,8 @@ void slot_table::cool(const row_index::row& row) {
 }
 
 void slot_table::trim(revision flushed, std::size_t keep) {
-  if (flushed > flushed_) {
+  const bool has_flushed = flushed > flushed_;
+  if (has_flushed) {
     flushed_ = flushed;
     links_ahead_ = {}; // memory is about to forget which of their rows have changed
   }
@@ -80,9 +106,16 @@ void slot_table::trim(revision flushed, std::size_t keep) {
   // go: those that the engine does not have yet are at most half of what memory holds.
   constexpr std::size_t least_looks = 512, looks_a_row = 8;
   auto looks = least_looks + looks_a_row * std::exchange(arrived_, 0);
-  for (const auto in : all_tables)
-    if ((spilling_ & set_of(in)) != 0)
-      rows_of(in).erased->forget(flushed_);
+  for (const auto in : all_tables) {
+    if ((spilling_ & set_of(in)) == 0)
+      continue;
+    auto& rows = rows_of(in);
+    rows.erased->forget(flushed_);
+    if (has_flushed || rows.absent == nullptr || rows.absent->empty())
+      rows.absent.reset();
+    else
+      rows.absent->age();
+  }
   if (memory_bytes_ <= keep || stored_ == nullptr)
     return;
   auto largest_first = std::to_array(all_tables);

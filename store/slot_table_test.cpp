@@ -7,6 +7,7 @@
 #include <map>
 #include <random>
 #include <set>
+#include <tuple>
 
 using namespace glocal;
 using namespace glocal::store;
@@ -94,8 +95,8 @@ TEST_CASE("a slot's table does what a sorted map does, through any operations") 
   table_on_disk stored;
   auto& subject = stored.subject;
   std::pair<checkpoint, model> earlier;
-  // Rows that another thread has read, and that come back after whatever happens meanwhile.
-  std::vector<std::pair<slot_table::cold_source, shared_entry>> under_way;
+  // What another thread has read or found missing, and tells after whatever happens meanwhile.
+  std::vector<std::tuple<slot_table::cold_source, table, std::string, shared_entry>> under_way;
   std::size_t cold = 0;
   model expected;
   revision index = 0;
@@ -111,9 +112,9 @@ TEST_CASE("a slot's table does what a sorted map does, through any operations") 
         expected.insert_or_assign({in, key}, entry{in, key, value, ++index, lease});
     };
     const std::vector<lease_record> grants{{lease, 5s}};
-    if (subject.may_be_cold(in, key))
-      if (auto row = subject.source().rows->find(in, key))
-        under_way.emplace_back(subject.source(), std::move(row));
+    stored.disk->is_cached = roll(2) == 0;
+    if (!subject.fetch_cached(in, key))
+      under_way.emplace_back(subject.source(), in, key, subject.source().rows->find(in, key));
     switch (roll(7)) {
     case 0:
     case 1:
@@ -181,8 +182,8 @@ TEST_CASE("a slot's table does what a sorted map does, through any operations") 
     if (roll(20) == 0)
       stored.apply();
     if (roll(30) == 0)
-      for (auto& [source, row] : std::exchange(under_way, {}))
-        subject.take_back(source, std::move(row));
+      for (auto& [source, from, asked, row] : std::exchange(under_way, {}))
+        subject.take_back(source, from, asked, std::move(row));
     cold += subject.cold_count();
     const auto found = subject.read(in, key);
     const auto wanted = expected.find({in, key});
@@ -311,8 +312,41 @@ TEST_CASE("a cold row that was read elsewhere is in memory, and a get that nobod
   stored.disk->unreadable = true;
   const operation get = get_op{table::flows, "k"};
   CHECK_NOTHROW(subject.apply(view_of(get), {}, 1, stored.work, false));
-  subject.take_back(source, row);
+  subject.take_back(source, table::flows, "k", row);
   CHECK(subject.read(table::flows, "k").found.value() == "v");
+}
+
+TEST_CASE_METHOD(table_on_disk, "the engine is not asked again for a key that it has just not had") {
+  REQUIRE(run(put_op{table::flows, "cold", "v"}).ok());
+  flush(0);
+  disk->is_cached = GENERATE(true, false);
+  REQUIRE(subject.fetch_cached(table::flows, "new") == disk->is_cached);
+  if (!disk->is_cached)
+    subject.take_back(subject.source(), table::flows, "new", {});
+  subject.trim(applied, 0);
+  CHECK_FALSE(subject.may_be_cold(table::flows, "new"));
+
+  SECTION("when the operation comes") {
+    disk->unreadable = true;
+    CHECK_FALSE(subject.read(table::flows, "new").ok());
+    CHECK(run(put_if_absent_op{table::flows, "new", "v"}).ok());
+  }
+  SECTION("but later, so that such keys take no memory for long") {
+    subject.trim(applied, 0);
+    CHECK(subject.may_be_cold(table::flows, "new"));
+  }
+}
+
+TEST_CASE_METHOD(table_on_disk, "a key that was absent is found when its row has come and has left memory") {
+  REQUIRE(run(put_op{table::flows, "cold", "v"}).ok());
+  flush(0);
+  const auto source = subject.source();
+  subject.take_back(source, table::flows, "new", {});
+  REQUIRE(run(put_op{table::flows, "new", "v"}).ok());
+  flush(0);
+  REQUIRE(subject.cold_count() == 2);
+  subject.take_back(source, table::flows, "new", {}); // a reader that was slow
+  CHECK(subject.read(table::flows, "new").ok());
 }
 
 TEST_CASE("many reads at once find what each finds alone, whatever their tables") {

@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -39,6 +40,8 @@ public:
 
   /// None when it is not there, which mostly takes no look at the disk.
   [[nodiscard]] virtual shared_entry find(table in, std::string_view key) const = 0;
+  /// What find() says, if caches know it; else nothing. It neither waits for the disk nor throws rows_lost.
+  [[nodiscard]] virtual std::optional<shared_entry> find_cached(table in, std::string_view key) const = 0;
   /// The rows with `prefix` from key `from` on, ascending, until `visit` says false. REQUIRES: from >= prefix.
   virtual void scan(table in, std::string_view prefix, std::string_view from,
                     const std::function<bool(const shared_entry&)>& visit) const = 0;

@@ -26,6 +26,7 @@ caf::behavior row_reader::make_behavior() {
 void row_reader::look_up(row_lookups::lookup& wanted) try {
   ++lookups_;
   wanted.found = wanted.source.rows->find(wanted.in, wanted.key);
+  wanted.is_read = true;
   found_ += wanted.found ? 1 : 0;
 } catch (const store::rows_lost& lost) {
   note_error(lost.what());

@@ -19,8 +19,10 @@ struct row_lookups {
     store::slot_table::cold_source source;
     store::table in{};
     std::string key;
-    /// None when it is not there, or can't be read: the slot finds that out when it looks itself.
+    /// None when it is not there.
     store::shared_entry found{};
+    /// False when it can't be read: the slot finds that out when it looks itself.
+    bool is_read = false;
   };
   std::vector<lookup> all;
 };

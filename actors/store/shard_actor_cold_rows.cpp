@@ -1,6 +1,10 @@
-// A client's batch, or entries from a primary, that will need cold rows are parked until readers have brought these
-// into memory, in waves of many at once. Later ones of the slot wait behind them, so their order stays. It decides when
-// a replica takes them, never what it finds: a row that is cold all the same, the replica reads itself.
+// A client's batch, or entries from a primary, that will need cold rows which no cache has are parked until readers
+// have brought these into memory, in waves of many at once. Later ones of the slot wait behind them, so their order
+// stays. It decides when a replica takes them, never what it finds: a row that is cold all the same, the replica reads
+// itself.
+//
+// What RocksDB or the kernel has cached the shard takes at once: through the readers a put of such a row took a node
+// half as much time again.
 
 #include "actors/store/shard_actor.hpp"
 
@@ -23,17 +27,16 @@ bool may_wait(const store::replica_event& event) {
                             : std::holds_alternative<store::batch_event>(event);
 }
 
-/// Those that will probably have to read the disk. They look into `event`. REQUIRES: it may_wait().
-std::vector<store::operation_view> cold_operations(const store::replica_event& event, const store::slot_table& of) {
+/// Fetches what caches have for its operations. @return those that have to read the disk; they look into `event`.
+/// REQUIRES: it may_wait().
+std::vector<store::operation_view> fetch_cached(const store::replica_event& event, store::replica& into) {
   using kind = store::operation_view::kind;
   std::vector<store::operation_view> out;
   const auto* batch = std::get_if<store::batch_event>(&event);
   const auto add = [&](const store::operation_view& op) {
-    const bool reads_no_row =
-        op.what == kind::put_if_absent ||             // mostly RocksDB's filters answer
-        (op.what == kind::get && batch == nullptr) || // slot_table::apply
-        (op.what == kind::erase && batch == nullptr && op.expected && of.has_lapsed_rows()); // a sweep
-    if (!reads_no_row && of.may_be_cold(op.table, op.key))
+    const bool is_sweep = op.what == kind::erase && op.expected && into.table().has_lapsed_rows();
+    const bool reads_no_row = batch == nullptr && (op.what == kind::get || is_sweep); // slot_table::apply
+    if (!reads_no_row && !into.fetch_cached(op.table, op.key))
       out.push_back(op);
   };
   if (batch != nullptr)
@@ -52,7 +55,7 @@ void shard_actor::take_or_park(store::slot_id id, store::replica_event&& event) 
     return take_or_refuse(id, std::move(event));
   parked_event parked{id, std::move(event), {}};
   if (is_readable(id))
-    parked.unasked = cold_operations(parked.event, at(id).replica.table());
+    parked.unasked = fetch_cached(parked.event, at(id).replica);
   if (parked.unasked.empty() && !parked_slots_.contains(id))
     return take_or_refuse(id, std::move(parked.event));
   ++parked_slots_[id];
@@ -88,8 +91,8 @@ const caf::actor& shard_actor::reader(std::size_t number) {
 
 void shard_actor::on_looked_up(row_lookups& done) {
   for (auto& each : done.all)
-    if (each.found && is_readable(each.slot))
-      at(each.slot).replica.take_back(each.source, std::move(each.found));
+    if (each.is_read && is_readable(each.slot))
+      at(each.slot).replica.take_back(each.source, each.in, each.key, std::move(each.found));
   if (--busy_readers_ > 0)
     return;
   unpark();

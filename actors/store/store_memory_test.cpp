@@ -79,11 +79,18 @@ TEST_CASE_METHOD(small_memory, "gets of cold rows are shared among readers") {
   CHECK(sum("store shard", "parked") == 0);
 }
 
-TEST_CASE_METHOD(small_memory,
-                 "readers bring the cold rows that are erased, at backups too, and a new row needs none") {
+TEST_CASE_METHOD(small_memory, "cold rows that a cache has, and new keys that it rules out, need no reader") {
+  for (auto& [name, host] : hosts)
+    if (host.disks.state)
+      host.disks.state->is_cached = true;
+  check_all();
   REQUIRE(op(store::put_if_absent_op{table::user, "new", "value"})->ok());
+  REQUIRE(op(store::erase_op{table::user, key(0)})->ok());
   sim.advance(1s);
   CHECK(sum("store reader", "lookups") == 0);
+}
+
+TEST_CASE_METHOD(small_memory, "readers bring the cold rows that are erased, at backups too") {
   const auto keys = sum("store slot", "keys");
   store::batch erases;
   for (std::size_t i = 0; i < row_count; ++i)
@@ -94,6 +101,16 @@ TEST_CASE_METHOD(small_memory,
   CHECK(sum("store reader", "found") > 2 * row_count);
   sim.advance(1s);
   CHECK(sum("store slot", "keys") == keys - 3 * row_count);
+}
+
+TEST_CASE_METHOD(small_memory, "readers bring the cold rows that a put-if-absent loses to, at backups too") {
+  store::batch puts;
+  for (std::size_t i = 0; i < row_count; ++i)
+    puts.push_back(store::put_if_absent_op{table::user, key(i), "mine"});
+  const auto results = probe.execute(puts);
+  REQUIRE(results);
+  CHECK(std::ranges::count(*results, store::op_code::conflict, &store::op_result::code) == row_count);
+  CHECK(sum("store reader", "found") > 2 * row_count);
 }
 
 TEST_CASE_METHOD(small_memory, "a write does not overtake a get of a cold row that its slot got before") {

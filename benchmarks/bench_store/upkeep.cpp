@@ -97,6 +97,13 @@ public:
     expect_rows(rows_ - sweep(cluster_, rows_, [](std::size_t n) { return store::get_op{table::flows, key_of(n)}; }));
   }
 
+  /// An edge that has forgotten its flows decides them all again, and loses to what is there.
+  void conflict() {
+    expect_rows(sweep(cluster_, rows_, [](std::size_t n) {
+      return store::put_if_absent_op{table::flows, key_of(n), "too late", lease};
+    }));
+  }
+
   /// The oldest quarter of the flows end.
   void erase() {
     const auto ended = rows_ / 4;
@@ -160,10 +167,10 @@ private:
 };
 
 constexpr std::pair<const char*, void (large_store::*)()> all_chores[] = {
-    {"rest", &large_store::rest},   {"scan", &large_store::scan},           {"watch", &large_store::watch},
-    {"pause", &large_store::pause}, {"restart", &large_store::restart},     {"wipe", &large_store::wipe},
-    {"drain", &large_store::drain}, {"rebalance", &large_store::rebalance}, {"read", &large_store::read},
-    {"erase", &large_store::erase}, {"expire", &large_store::expire}};
+    {"rest", &large_store::rest},         {"scan", &large_store::scan},           {"watch", &large_store::watch},
+    {"pause", &large_store::pause},       {"restart", &large_store::restart},     {"wipe", &large_store::wipe},
+    {"drain", &large_store::drain},       {"rebalance", &large_store::rebalance}, {"read", &large_store::read},
+    {"conflict", &large_store::conflict}, {"erase", &large_store::erase},         {"expire", &large_store::expire}};
 
 } // namespace
 

@@ -38,4 +38,5 @@ add_dependencies(glocal-soak glocald glocal_failing_disk)
 # Two minutes in all; scripts/soak runs as long as a million operations take.
 add_test(NAME store_soak_3 COMMAND glocal-soak --nodes 3 --seconds 60)
 add_test(NAME store_soak_5 COMMAND glocal-soak --nodes 5 --seconds 60)
-set_tests_properties(store_soak_3 store_soak_5 PROPERTIES LABELS system TIMEOUT 400 RUN_SERIAL TRUE)
+add_test(NAME store_soak_cold COMMAND glocal-soak --cold --operations 50000 --calm 2000)
+set_tests_properties(store_soak_3 store_soak_5 store_soak_cold PROPERTIES LABELS system TIMEOUT 400 RUN_SERIAL TRUE)

@@ -35,6 +35,12 @@ sim::duration checked_load::now() const {
   return std::chrono::duration_cast<sim::duration>(std::chrono::steady_clock::now() - began_);
 }
 
+std::string checked_load::text_of(sim::value_id value) const {
+  auto out = std::to_string(value);
+  out.resize(std::max(out.size(), options_.value_bytes), ' ');
+  return out;
+}
+
 void checked_load::go_on(std::uint32_t client) {
   if (ending_) {
     if (under_way_ == 0)
@@ -44,7 +50,8 @@ void checked_load::go_on(std::uint32_t client) {
   const auto place = random_() % current_.size();
   auto& [generation, count] = current_[place];
   if (count++ == options_.operations_per_key) {
-    ++generation;
+    if (++generation == options_.generations)
+      generation = 0;
     count = 1;
   }
   const auto key = "k" + std::to_string(place) + "-" + std::to_string(generation);
@@ -57,12 +64,12 @@ void checked_load::go_on(std::uint32_t client) {
   if (kind == 0 || (kind == 1 && seen.value == 0)) {
     made.what = operation::kind::put_if_absent;
     made.writes = next_value_++;
-    what.push_back(store::put_if_absent_op{table, key, std::to_string(made.writes), 0});
+    what.push_back(store::put_if_absent_op{table, key, text_of(made.writes), 0});
   } else if (kind == 1 || kind == 2) {
     made.what = operation::kind::compare_and_set;
     made.writes = next_value_++;
     made.expects = seen.value;
-    what.push_back(store::compare_and_set_op{table, key, std::to_string(made.writes), seen.version, 0});
+    what.push_back(store::compare_and_set_op{table, key, text_of(made.writes), seen.version, 0});
   } else {
     what.push_back(store::get_op{table, key});
   }
@@ -108,20 +115,29 @@ void checked_load::answered(std::uint32_t, const std::string& key, operation don
 
 /// What was acknowledged must still be there.
 void checked_load::read_back() {
-  for (const auto& [key, operations] : out_->operations) {
-    ++under_way_;
-    operation made;
-    made.invoked = now();
-    store_.execute({store::get_op{table, key}}, [this, key = key, made](const auto& results) {
-      answered(0, key, made,
-               results ? expected<store::op_result, store::store_error>{results->front()}
-                       : unexpected{results.error()});
-      if (--under_way_ == 0)
-        quit();
-    });
+  for (const auto& [key, operations] : out_->operations)
+    unread_.push_back(key);
+  for (std::size_t client = 0; client < options_.clients; ++client)
+    read_back_next();
+}
+
+void checked_load::read_back_next() {
+  if (unread_.empty()) {
+    if (under_way_ == 0)
+      quit();
+    return;
   }
-  if (under_way_ == 0)
-    quit();
+  const auto key = std::move(unread_.back());
+  unread_.pop_back();
+  ++under_way_;
+  operation made;
+  made.invoked = now();
+  store_.execute({store::get_op{table, key}}, [this, key, made](const auto& results) {
+    --under_way_;
+    answered(0, key, made,
+             results ? expected<store::op_result, store::store_error>{results->front()} : unexpected{results.error()});
+    read_back_next();
+  });
 }
 
 } // namespace glocal::test

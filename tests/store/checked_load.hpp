@@ -38,6 +38,10 @@ public:
   struct options {
     /// Operations on a key before a fresh one takes its place: the search for an order grows with them.
     std::size_t clients = 8, keys = 6, operations_per_key = 150;
+    /// After so many others the first key comes to its place again; 0: never.
+    std::size_t generations = 0;
+    /// Numbers are filled up to that.
+    std::size_t value_bytes = 0;
     std::uint64_t seed = 1;
     /// Of one operation.
     std::chrono::milliseconds deadline{8000};
@@ -56,6 +60,8 @@ private:
 
   void go_on(std::uint32_t client);
   void read_back();
+  void read_back_next();
+  [[nodiscard]] std::string text_of(sim::value_id value) const;
   [[nodiscard]] sim::duration now() const;
   void answered(std::uint32_t client, const std::string& key, sim::operation done,
                 const expected<store::op_result, store::store_error>& result);
@@ -71,6 +77,8 @@ private:
   sim::value_id next_value_ = 1;
   /// Per place of a key: which one it is now, and operations on it.
   std::vector<std::pair<std::size_t, std::size_t>> current_;
+  /// Keys that are yet to be read back.
+  std::vector<std::string> unread_;
   std::size_t under_way_ = 0;
   bool ending_ = false;
 };

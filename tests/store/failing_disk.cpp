@@ -4,7 +4,7 @@
 // While the file that GLOCAL_DISK_FAULT names is there, writes and syncs of files that it is about fail. It holds an
 // errno and a part of their path: "28 .store-log/". With EINVAL only writes past the kernel's cache fail, as those do
 // whose blocks a file system does not like. With ETIMEDOUT none fails: they wait until the file is gone, and so do
-// reads.
+// reads, as if the kernel had nothing of it in its cache.
 
 #include <cerrno>
 #include <cstddef>
@@ -83,6 +83,13 @@ ssize_t pwrite64(int fd, const void* from, size_t size, off64_t offset) {
 ssize_t pread(int fd, void* to, size_t size, off_t offset) {
   (void)fault_after_hang(fd, false);
   return next<ssize_t (*)(int, void*, size_t, off_t)>("pread")(fd, to, size, offset);
+}
+ssize_t preadv2(int fd, const iovec* to, int count, off_t offset, int flags) {
+  if ((flags & RWF_NOWAIT) != 0 && fault_of(fd, false) == ETIMEDOUT) {
+    errno = EAGAIN;
+    return -1;
+  }
+  return next<ssize_t (*)(int, const iovec*, int, off_t, int)>("preadv2")(fd, to, count, offset, flags);
 }
 int fsync(int fd) {
   return unless_it_fails<int>("fsync", fd);

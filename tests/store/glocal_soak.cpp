@@ -21,11 +21,14 @@ namespace {
 constexpr auto patience = 60s;
 /// What clients must get done in a fault before it is mended: somebody has taken over.
 constexpr std::size_t progress_in_fault = 500;
+/// With cold rows: the least that a node may have, and values so large that a few thousand operations fill it.
+constexpr std::size_t small_memory_mib = 64, large_value_bytes = std::size_t{16} << 10;
 
 struct plan {
   std::size_t nodes = 3, operations = 0, clients = 32, calm = 500;
   double seconds = 0;
   std::uint64_t seed = 1;
+  bool cold = false;
   std::vector<std::string> faults;
 };
 
@@ -37,6 +40,7 @@ public:
                                                    .slots = 32,
                                                    .etcd = etcd_.endpoints(),
                                                    .relays = true,
+                                                   .memory_mib = what.cold ? small_memory_mib : 0,
                                                    .failing_disk = FAILING_DISK}} {
     cluster_.await_whole(patience);
   }
@@ -46,10 +50,19 @@ public:
     how.clients = plan_.clients;
     how.keys = 3 * plan_.clients / 4;
     how.seed = plan_.seed;
+    if (plan_.cold) {
+      // Each node has twice what fits. A key is wanted by a few at once, and then not until it has left memory.
+      const auto rows = 2 * (small_memory_mib << 20) / large_value_bytes * plan_.nodes / 3;
+      how.value_bytes = large_value_bytes;
+      how.operations_per_key = 4;
+      how.generations = std::max<std::size_t>(rows / how.keys, 1);
+    }
     began_ = clock::now();
     workload load{cluster_, how};
     while (!done(load)) {
       const auto& fault = plan_.faults[random_() % plan_.faults.size()];
+      if (plan_.cold) // so that some rows are found in a cache and some have to be waited for
+        cluster_.drop_cache(random_() % cluster_.size());
       const auto began = clock::now();
       const auto what = known_faults().at(fault)(*this, load);
       cluster_.await_whole(patience);
@@ -59,7 +72,10 @@ public:
       if (!done(load))
         load.await_progress(plan_.calm, patience);
     }
-    return load.end(patience);
+    auto out = load.end(patience);
+    if (plan_.cold)
+      check_cold_rows();
+    return out;
   }
 
   [[nodiscard]] std::size_t faults() const noexcept { return faults_; }
@@ -89,6 +105,17 @@ private:
     return (plan_.operations > 0 && load.acknowledged() >= plan_.operations) ||
            (plan_.seconds > 0 && seconds_since(began_) >= plan_.seconds);
   }
+  /// Else the run has not shown what it was to.
+  void check_cold_rows() const {
+    std::size_t cold = 0, read = 0;
+    for (std::size_t i = 0; i < cluster_.size(); ++i) {
+      cold += cluster_.cold_rows(i);
+      read += cluster_.cold_rows_read(i);
+    }
+    if (cold == 0)
+      throw std::runtime_error{"no row is cold: let it run for more --operations"};
+    std::printf("%zu copies of rows are cold; readers brought %zu since their nodes started last\n", cold, read);
+  }
   static std::string name(std::size_t node) { return "s" + std::to_string(node + 1); }
   /// Half of them hit where most is going on.
   std::size_t victim() { return random_() % 2 == 0 ? busiest(cluster_) : random_() % cluster_.size(); }
@@ -112,7 +139,10 @@ private:
   std::string hang(const workload& load) {
     const auto node = victim();
     cluster_.hang_disk(node);
-    cluster_.await(patience, name(node) + " does not miss its disk", [&] { return cluster_.is_stalled(node); });
+    cluster_.await(patience, name(node) + " does not miss its disk", [&] {
+      // One that has to read a cold row says nothing at all any more.
+      return cluster_.is_stalled(node) || (plan_.cold && cluster_.is_left_out(node));
+    });
     load.await_progress(progress_in_fault, patience);
     cluster_.mend_disk(node);
     return name(node) + "'s disk hung";
@@ -163,7 +193,7 @@ int main(int argc, char** argv) {
       "other or lets their disks hang, and checks that every key's history is linearizable:\nnothing acknowledged is "
       "lost."};
   app.footer("Examples:\n  glocal-soak --operations 1000000\n  glocal-soak --nodes 5 --seconds 120 --seed 7\n"
-             "  glocal-soak --faults kill,isolate --seconds 60\n"
+             "  glocal-soak --faults kill,isolate --seconds 60\n  glocal-soak --cold --operations 100000\n"
              "Exit codes: 0 all held; 1 a history is not linearizable, or the store did not come back; 2 usage.");
   plan what;
   std::vector<std::string> names;
@@ -177,6 +207,7 @@ int main(int argc, char** argv) {
       ->check(CLI::Range(2, 1024))
       ->capture_default_str();
   app.add_option("--calm", what.calm, "Operations between two faults")->capture_default_str();
+  app.add_flag("--cold", what.cold, "Twice as many rows as the nodes' memory holds, which are wanted again in turn");
   app.add_option("--seed", what.seed, "Of the choice of operations and faults")->capture_default_str();
   app.add_option("--faults", what.faults, "Some of " + CLI::detail::join(names, ", "))
       ->delimiter(',')

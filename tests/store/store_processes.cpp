@@ -1,6 +1,7 @@
 #include "tests/store/store_processes.hpp"
 
 #include "actors/store/store_client.hpp"
+#include "base/descriptor.hpp"
 #include "node/launcher/node_client.hpp"
 #include "runtime/tcp_transport.hpp"
 
@@ -14,6 +15,7 @@
 #include <stdexcept>
 #include <thread>
 
+#include <fcntl.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -177,6 +179,12 @@ std::vector<std::filesystem::path> store_processes::files_of(std::size_t node, c
   return out;
 }
 
+void store_processes::drop_cache(std::size_t node) const {
+  for (const auto& path : files_of(node, ".store/", ".sst"))
+    if (const descriptor file{::open(path.c_str(), O_RDONLY | O_CLOEXEC)})
+      (void)::posix_fadvise(file.get(), 0, 0, POSIX_FADV_DONTNEED);
+}
+
 void store_processes::kill(std::size_t node) {
   if (processes_.at(node))
     processes_[node]->kill();
@@ -226,10 +234,10 @@ std::string store_processes::state(std::size_t node, const std::string& key, con
   return all.empty() ? std::string{} : all.front();
 }
 
-std::size_t store_processes::memory_bytes(std::size_t node) const {
+std::size_t store_processes::sum(std::size_t node, const std::string& key, const std::string& kind) const {
   std::size_t out = 0;
-  for (const auto& shard : states(node, "memory_bytes", "store shard"))
-    out += std::stoul(shard);
+  for (const auto& each : states(node, key, kind))
+    out += std::stoul(each);
   return out;
 }
 

@@ -71,6 +71,8 @@ public:
   /// Its files with `part` in their path that end so, largest first.
   [[nodiscard]] std::vector<std::filesystem::path> files_of(std::size_t node, const std::string& part,
                                                             const std::string& ending) const;
+  /// Has the kernel forget what it has cached of its engine's tables.
+  void drop_cache(std::size_t node) const;
   /// Why its replicas are out; empty while they are not, or when it does not answer.
   [[nodiscard]] std::string disk_failure(std::size_t node) const;
   /// Whether it says that its log waits for disk or engine, and has for long.
@@ -94,7 +96,11 @@ public:
   /// Slots whose primary it is; none when it does not answer.
   [[nodiscard]] std::size_t primaries(std::size_t node) const;
   /// Of rows that a node has in memory; 0 when it does not answer.
-  [[nodiscard]] std::size_t memory_bytes(std::size_t node) const;
+  [[nodiscard]] std::size_t memory_bytes(std::size_t node) const { return sum(node, "memory_bytes", "store shard"); }
+  /// Of all its slots, those that only its engine has.
+  [[nodiscard]] std::size_t cold_rows(std::size_t node) const { return sum(node, "cold", "store slot"); }
+  /// That its readers have brought from the disk since it started.
+  [[nodiscard]] std::size_t cold_rows_read(std::size_t node) const { return sum(node, "found", "store reader"); }
   /// Of what is committed at a node and not in its engine yet.
   [[nodiscard]] std::size_t backlog_bytes(std::size_t node) const { return number(node, "backlog_bytes"); }
   /// The others serve all slots, and none of these has it for a member. It is not asked itself.
@@ -127,6 +133,7 @@ private:
   [[nodiscard]] std::vector<actor_state> actors_of(std::size_t node, const std::string& kind) const;
   [[nodiscard]] std::size_t number(std::size_t node, const std::string& key,
                                    const std::string& kind = "store node") const;
+  [[nodiscard]] std::size_t sum(std::size_t node, const std::string& key, const std::string& kind) const;
   [[nodiscard]] std::filesystem::path config_of(std::size_t node) const;
   [[nodiscard]] std::filesystem::path fault_of(std::size_t node) const;
   /// @param process 0 for this one, then the nodes.
