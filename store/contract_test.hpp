@@ -318,7 +318,9 @@ inline void check_store_contract(contract_fixture& fixture) {
     batch all{put_op{table::instances, "stays", "v"}}; // at once: on real time the lease is running
     for (int i = 0; i < 20; ++i)
       all.emplace_back(put_op{table::instances, "i" + std::to_string(i), "v", 7});
-    REQUIRE(std::ranges::all_of(*probe.execute(std::move(all)), &op_result::ok));
+    const auto results = probe.execute(std::move(all));
+    REQUIRE(results);
+    REQUIRE(std::ranges::all_of(*results, &op_result::ok));
     fixture.advance(6s);
     REQUIRE_FALSE(probe.renew(7));
     fixture.advance(6s);

@@ -14,7 +14,7 @@
 //
 // What a slot sends to the log keeps its order: while a snapshot is being installed in the engine, its log waits.
 //
-// What needs cold rows waits for readers on other threads, not the shard for the disk (shard_actor_cold_rows.cpp).
+// Cold rows that no cache has are read on other threads, while the shard goes on (shard_actor_cold_rows.cpp).
 //
 // Messages: hold_slot, shard_input, replica_input, confirm_answer, shard_tick, snapshot_slot, peer_trusted_atom (a node
 // is there) and peer_down_atom from the node; what disks and register answer (messages.hpp); row_lookups from readers.
