@@ -32,7 +32,7 @@ struct lease_link {
   auto operator<=>(const lease_link&) const = default;
 };
 
-/// What the engine has of one slot. All of it throws rows_lost, and reads the disk where a block is in no cache.
+/// What the engine has of one slot. All but find_cached throw rows_lost, and read the disk where no cache has a block.
 /// Threading: any thread, while the engine is at work.
 class stored_rows {
 public:

@@ -35,7 +35,7 @@ target_precompile_headers(glocal-soak REUSE_FROM glocal_caf_pch)
 target_compile_definitions(glocal-soak PRIVATE
   GLOCALD="$<TARGET_FILE:glocald>" FAILING_DISK="$<TARGET_FILE:glocal_failing_disk>")
 add_dependencies(glocal-soak glocald glocal_failing_disk)
-# Two minutes in all; scripts/soak runs as long as a million operations take.
+# Two minutes, and about one with cold rows; scripts/soak runs as long as a million operations take.
 add_test(NAME store_soak_3 COMMAND glocal-soak --nodes 3 --seconds 60)
 add_test(NAME store_soak_5 COMMAND glocal-soak --nodes 5 --seconds 60)
 add_test(NAME store_soak_cold COMMAND glocal-soak --cold --operations 50000 --calm 2000)
