@@ -5,7 +5,10 @@
 // more.
 //
 // Invariant: while a worker is idle, one is at the sockets. When all are busy, one looks after them between two jobs.
-// Who has jobs that take longer calls serve_neglected. Threading: thread-safe. Free of CAF.
+// Who has jobs that take longer calls serve_neglected, and with that a *stand-in*: a worker that sleeps otherwise. So
+// an actor that waits for a disk, as a shard of the store may, stops no other.
+//
+// Threading: thread-safe. Free of CAF.
 
 #include "runtime/io_wake.hpp"
 
@@ -73,26 +76,23 @@ public:
 
   /// The oldest job. Waits for one, at the sockets if nobody is there.
   [[nodiscard]] Job* pop() {
-    serves_sockets = true;
     std::unique_lock lock{mutex_};
-    for (;;) {
-      const bool free = source_ != nullptr && served_ == nullptr;
-      if (!jobs_.empty() && (!free || clock::now() - last_served_ < longest_round)) {
-        auto* job = jobs_.front();
-        jobs_.pop_front();
-        if (free)
-          call_idle();
-        return job;
-      }
-      if (free) {
-        serve(lock, jobs_.empty() && after_serving_.empty());
-        continue;
-      }
-      ++idle_;
-      ready_.wait(lock, [this] { return called_ > 0; });
-      --idle_;
-      --called_;
-    }
+    needs_stand_in_ = false;
+    return next_job(lock);
+  }
+
+  /// The same for the stand-in, who first waits to be needed.
+  [[nodiscard]] Job* pop_as_stand_in() {
+    std::unique_lock lock{mutex_};
+    stand_in_called_.wait(lock, [this] { return needs_stand_in_ || has_lost_worker_; });
+    return next_job(lock);
+  }
+
+  /// A worker has ended: from now on the stand-in is one like the others.
+  void note_worker_ended() {
+    const std::scoped_lock lock{mutex_};
+    has_lost_worker_ = true;
+    stand_in_called_.notify_one();
   }
 
   /// Without waiting; null when there is none.
@@ -127,11 +127,14 @@ public:
     left_.wait(lock, [&] { return served_ != &source && waking_ == 0; });
   }
 
-  /// Serves the source once if no worker has for `patience`: all have long jobs. @return whether it did.
+  /// Serves the source once if no worker has for `patience`: all have long jobs. The stand-in then works until one of
+  /// them is back. @return whether it did.
   bool serve_neglected(clock::duration patience) {
     std::unique_lock lock{mutex_};
     if (source_ == nullptr || served_ != nullptr || clock::now() - last_served_ < patience)
       return false;
+    needs_stand_in_ = true;
+    stand_in_called_.notify_one();
     serve(lock, false);
     // A worker that became idle meanwhile waits for a job.
     call_idle();
@@ -139,6 +142,28 @@ public:
   }
 
 private:
+  [[nodiscard]] Job* next_job(std::unique_lock<std::mutex>& lock) {
+    serves_sockets = true;
+    for (;;) {
+      const bool free = source_ != nullptr && served_ == nullptr;
+      if (!jobs_.empty() && (!free || clock::now() - last_served_ < longest_round)) {
+        auto* job = jobs_.front();
+        jobs_.pop_front();
+        if (free)
+          call_idle();
+        return job;
+      }
+      if (free) {
+        serve(lock, jobs_.empty() && after_serving_.empty());
+        continue;
+      }
+      ++idle_;
+      ready_.wait(lock, [this] { return called_ > 0; });
+      --idle_;
+      --called_;
+    }
+  }
+
   /// False when no worker waits that has not been called already.
   bool call_idle() {
     if (called_ == idle_)
@@ -176,7 +201,7 @@ private:
   static inline thread_local const run_queue* served_here = nullptr;
 
   std::mutex mutex_;
-  std::condition_variable ready_, left_;
+  std::condition_variable ready_, left_, stand_in_called_;
   std::deque<Job*> jobs_;
   std::vector<Job*> after_serving_;
   /// `served_`: by a thread that is in its serve() now. It may have been detached meanwhile.
@@ -184,7 +209,7 @@ private:
   std::size_t idle_ = 0, called_ = 0;
   /// Threads that are in a source's wake().
   std::size_t waking_ = 0;
-  bool source_waits_ = false;
+  bool source_waits_ = false, needs_stand_in_ = false, has_lost_worker_ = false;
   clock::time_point last_served_{};
 };
 

@@ -197,6 +197,37 @@ TEST_CASE("sockets are neglected when no worker comes, and only then") {
   worker.join();
 }
 
+TEST_CASE("the stand-in works from when the sockets are neglected until a worker is back") {
+  queue jobs;
+  source sockets;
+  REQUIRE(jobs.attach(sockets));
+  std::array<job, 3> all;
+  for (auto& each : all)
+    jobs.push(&each);
+  REQUIRE(jobs.serve_neglected({}));
+  CHECK(jobs.pop_as_stand_in() == &all[0]);
+  CHECK(jobs.pop() == &all[1]);
+  job* got = nullptr;
+  std::thread stand_in{[&] { got = jobs.pop_as_stand_in(); }};
+  for (int turn = 0; turn < 10'000; ++turn) {
+    jobs.push(&all[1]);
+    std::this_thread::yield();
+    (void)jobs.pop();
+  }
+  job last;
+  while (jobs.try_pop() != nullptr) {
+  }
+  jobs.push(&last);
+  SECTION("or is needed again") {
+    REQUIRE(jobs.serve_neglected({}));
+  }
+  SECTION("or has ended") {
+    jobs.note_worker_ended();
+  }
+  stand_in.join();
+  CHECK(got == &last);
+}
+
 TEST_CASE("sockets that go are free of workers, and others may come") {
   queue jobs;
   source first, second;

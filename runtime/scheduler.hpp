@@ -36,9 +36,11 @@ public:
   void resume_job_later(Worker* self, caf::resumable* job) {
     d(self->parent()).queue.push(job);
   }
+  /// The first worker is the stand-in.
   template <class Worker>
   caf::resumable* dequeue(Worker* self) {
-    return d(self->parent()).queue.pop();
+    auto& queue = d(self->parent()).queue;
+    return self->id() == 0 ? queue.pop_as_stand_in() : queue.pop();
   }
   template <class Worker, class Function>
   void foreach_resumable(Worker*, Function) {}
@@ -59,7 +61,7 @@ inline void caf::scheduler::worker<glocal::runtime::work_sharing>::run() {
     auto* job = policy_.dequeue(this);
     switch (job->resume(this, max_throughput_)) {
     case resumable::resume_later: policy_.resume_job_later(this, job); break;
-    case resumable::shutdown_execution_unit: return;
+    case resumable::shutdown_execution_unit: return parent_->data().queue.note_worker_ended();
     case resumable::done:
     case resumable::awaiting_message: intrusive_ptr_release(job); break;
     }

@@ -9,8 +9,8 @@
 
 #include <caf/all.hpp>
 
-#include <atomic>
 #include <future>
+#include <memory>
 
 using namespace glocal;
 using namespace glocal::runtime;
@@ -38,21 +38,42 @@ struct process {
   tcp_transport node;
 };
 
+/// Actors that keep their workers as long as this lives.
+class long_jobs {
+public:
+  long_jobs(caf::actor_system& system, std::size_t count) {
+    const auto ended = end_.get_future().share();
+    for (std::size_t i = 0; i < count; ++i) {
+      const auto begin = std::make_shared<std::promise<void>>();
+      const auto begun = begin->get_future();
+      system.spawn([begin, ended] {
+        begin->set_value();
+        ended.wait();
+      });
+      REQUIRE(begun.wait_for(workers_patience) == std::future_status::ready);
+    }
+  }
+
+private:
+  /// That it is broken ends the waiting.
+  std::promise<void> end_;
+};
+
 } // namespace
 
-TEST_CASE("a node whose workers are all busy with something long still answers its peers") {
+TEST_CASE("actors go on while all workers are busy with something long") {
   process busy{"busy"};
-  std::promise<void> end, begun;
-  const auto ended = end.get_future().share();
-  std::atomic<std::size_t> missing{busy.options.worker_threads};
-  for (std::size_t i = 0; i < busy.options.worker_threads; ++i)
-    busy.system.spawn([&, ended] {
-      if (--missing == 0)
-        begun.set_value();
-      ended.wait();
-    });
-  REQUIRE(begun.get_future().wait_for(workers_patience) == std::future_status::ready);
+  const long_jobs workers{busy.system, busy.options.worker_threads};
+  const auto echo = busy.system.spawn([]() -> caf::behavior { return {[](int number) { return number; }}; });
+  caf::scoped_actor self{busy.system};
+  for (int number = 0; number < 100; ++number)
+    self->request(echo, workers_patience, number)
+        .receive([&](int answer) { CHECK(answer == number); }, [](const caf::error& error) { FAIL(describe(error)); });
+}
 
+TEST_CASE("a node whose stand-in is busy, too, still answers its peers") {
+  process busy{"busy"};
+  const long_jobs workers{busy.system, busy.options.worker_threads + 1};
   process other{"other", {{"busy", "127.0.0.1", busy.node.port}}};
   std::string answer = "none";
   {
@@ -65,7 +86,6 @@ TEST_CASE("a node whose workers are all busy with something long still answers i
                        as_transport_error(error) == transport_errc::no_such_actor ? "no such actor" : describe(error);
                  });
   }
-  end.set_value();
   CHECK(answer == "no such actor");
 }
 

@@ -18,7 +18,7 @@ system_config::system_config(const system_options& options)
     set("scheduler.policy", caf::atom("testing"));
   else
     load<scheduler>();
-  set("scheduler.max-threads", options.worker_threads);
+  set("scheduler.max-threads", options.worker_threads + 1); // and the stand-in
   set("scheduler.max-throughput", options.max_throughput);
   set("logger.console", caf::atom("none"));
   set("logger.file-verbosity", caf::atom("quiet"));
