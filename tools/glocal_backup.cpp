@@ -258,8 +258,9 @@ public:
   }
 
 private:
+  /// Nobody else writes these rows, so it does no harm when one is written twice.
   static std::string body_of(const json& operations) {
-    return json{{"operations", operations}, {"encoding", "base64"}, {"timeout_ms", 5000}}.dump();
+    return json{{"operations", operations}, {"encoding", "base64"}, {"timeout_ms", 5000}, {"repeat", true}}.dump();
   }
 
   static int each_result(const store_nodes::reply& reply, std::size_t expected,

@@ -41,13 +41,13 @@ caf::behavior etcd_store_client::make_behavior() {
   return {
       [this](messages::execute& request) {
         auto promise = make_response_promise();
-        execute(std::move(request.operations), request.within,
+        execute(std::move(request.operations), request.within, request.at_most_once,
                 [promise](auto reply) mutable { promise.deliver(messages::executed{std::move(reply)}); });
         return promise;
       },
       [this](messages::execute_all& request) {
         for (auto& call : request.calls)
-          execute(std::move(call.operations), request.within,
+          execute(std::move(call.operations), request.within, false,
                   [this, who = request.caller, id = call.id](store::batch_reply reply) {
                     messages::executed_all done;
                     done.replies.push_back({id, std::move(reply)});
@@ -70,12 +70,13 @@ caf::behavior etcd_store_client::make_behavior() {
   };
 }
 
-void etcd_store_client::execute(store::batch operations, std::chrono::milliseconds within,
+void etcd_store_client::execute(store::batch operations, std::chrono::milliseconds within, bool at_most_once,
                                 std::function<void(store::batch_reply)> done) {
-  store_->execute(std::move(operations), within, [this, done = std::move(done), begun = clock().now()](auto results) {
-    latency_.record(static_cast<std::uint64_t>((clock().now() - begun).count()));
-    done(std::move(results));
-  });
+  store_->execute(std::move(operations), within, at_most_once,
+                  [this, done = std::move(done), begun = clock().now()](auto results) {
+                    latency_.record(static_cast<std::uint64_t>((clock().now() - begun).count()));
+                    done(std::move(results));
+                  });
 }
 
 caf::response_promise etcd_store_client::scan(messages::scan& request) {

@@ -31,7 +31,8 @@ public:
 private:
   using watcher_watch = std::pair<caf::actor_id, store::watch_id>;
 
-  void execute(store::batch operations, std::chrono::milliseconds within, std::function<void(store::batch_reply)> done);
+  void execute(store::batch operations, std::chrono::milliseconds within, bool at_most_once,
+               std::function<void(store::batch_reply)> done);
   caf::response_promise scan(store_messages::scan& request);
   caf::response_promise lease(const store_messages::lease& request);
   void open(const caf::actor& watcher, const store_messages::watch_open& request);

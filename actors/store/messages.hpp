@@ -28,6 +28,9 @@ namespace glocal::actors::store_messages {
 struct execute {
   store::batch operations;
   std::chrono::milliseconds within{};
+  /// No write is sent again that may have happened: it ends with timeout. So they are linearizable whoever else writes
+  /// or erases the key; and have no order with their caller's other calls.
+  bool at_most_once = false;
 }; // → executed
 struct executed {
   store::batch_reply reply;
@@ -133,7 +136,7 @@ struct confirm_answer {
 /// Time passes for all of them.
 struct shard_tick {
   store::timestamp now{};
-};
+}; // → caf::ok_atom
 /// What clients and watchers are told.
 using slot_answer =
     std::variant<store::reply_action, store::scan_reply_action, store::refuse_action, store::redirect_action,

@@ -28,7 +28,7 @@ caf::behavior store_cache::make_behavior() {
         if (!has_cached(request.operations))
           promise.delegate(client_, std::move(request));
         else
-          execute(std::move(request.operations), request.within, [promise](store::batch_reply reply) mutable {
+          execute(std::move(request), [promise](store::batch_reply reply) mutable {
             promise.deliver(messages::executed{std::move(reply)});
           });
         return promise;
@@ -38,7 +38,7 @@ caf::behavior store_cache::make_behavior() {
         const auto passed = std::stable_partition(calls.begin(), calls.end(),
                                                   [](const auto& each) { return has_cached(each.operations); });
         for (auto call = calls.begin(); call != passed; ++call)
-          execute(std::move(call->operations), request.within,
+          execute({std::move(call->operations), request.within},
                   [this, who = request.caller, id = call->id](store::batch_reply reply) {
                     messages::executed_all done;
                     done.replies.push_back({id, std::move(reply)});
@@ -66,7 +66,8 @@ bool store_cache::has_cached(const store::batch& operations) {
          !store::check(operations);
 }
 
-void store_cache::execute(store::batch operations, std::chrono::milliseconds within, const reply_callback& done) {
+void store_cache::execute(messages::execute asked, const reply_callback& done) {
+  auto& operations = asked.operations;
   const auto is_cached = [](const store::operation& op) { return store::may_be_cached(table_of(op)); };
   passed_batch passed;
   const bool only_reads =
@@ -84,10 +85,10 @@ void store_cache::execute(store::batch operations, std::chrono::milliseconds wit
     passed.places.push_back(i);
     passed.operations.push_back(std::move(op));
   }
-  pass(std::move(passed), within, done);
+  pass(std::move(passed), asked, done);
 }
 
-void store_cache::pass(passed_batch passed, std::chrono::milliseconds within, const reply_callback& done) {
+void store_cache::pass(passed_batch passed, const messages::execute& asked, const reply_callback& done) {
   if (passed.operations.empty())
     return done(std::move(passed.results));
   passed.reads.resize(passed.operations.size());
@@ -100,9 +101,9 @@ void store_cache::pass(passed_batch passed, std::chrono::milliseconds within, co
     else
       cache_.begin_write(op);
   }
-  messages::execute order{passed.operations, within};
+  messages::execute order{passed.operations, asked.within, asked.at_most_once};
   const auto shared = std::make_shared<passed_batch>(std::move(passed));
-  request(client_, within + cache_grace, std::move(order))
+  request(client_, asked.within + cache_grace, std::move(order))
       .then(
           [this, done, shared](messages::executed& answer) {
             settle(*shared, answer.reply);

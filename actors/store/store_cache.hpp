@@ -45,8 +45,8 @@ private:
 
   using reply_callback = std::function<void(store::batch_reply)>;
   [[nodiscard]] static bool has_cached(const store::batch& operations);
-  void execute(store::batch operations, std::chrono::milliseconds within, const reply_callback& done);
-  void pass(passed_batch passed, std::chrono::milliseconds within, const reply_callback& done);
+  void execute(store_messages::execute asked, const reply_callback& done);
+  void pass(passed_batch passed, const store_messages::execute& asked, const reply_callback& done);
   void settle(passed_batch& passed, const store::batch_reply& reply);
   caf::response_promise lease(const store_messages::lease& request);
   void open_watch(store::table of);

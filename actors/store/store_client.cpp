@@ -51,8 +51,12 @@ const std::string* wanted_value(const store::operation& op) {
   return nullptr;
 }
 
+bool is_write(const store::operation& op) {
+  return !std::holds_alternative<store::get_op>(op);
+}
+
 bool has_changed_row(const store::operation& op, const store::op_result& result) {
-  return result.ok() && !std::holds_alternative<store::get_op>(op);
+  return result.ok() && is_write(op);
 }
 
 /// A store node sends back neither the key nor what a write has written.
@@ -86,7 +90,7 @@ caf::behavior store_client::make_behavior() {
   return {
       [this](messages::execute& request) {
         auto promise = make_response_promise();
-        execute(std::move(request.operations), request.within, {promise, {}, 0});
+        execute(std::move(request.operations), request.within, {promise, {}, 0}, request.at_most_once);
         return promise;
       },
       [this](messages::execute_all& request) {
@@ -129,7 +133,7 @@ caf::behavior store_client::make_behavior() {
 
 // Batches.
 
-void store_client::execute(store::batch&& operations, std::chrono::milliseconds within, caller who) {
+void store_client::execute(store::batch&& operations, std::chrono::milliseconds within, caller who, bool at_most_once) {
   auto fault = check(operations);
   if (!fault && open_operations_ + operations.size() > settings_.max_open_operations)
     fault = store_error::overloaded;
@@ -146,6 +150,7 @@ void store_client::execute(store::batch&& operations, std::chrono::milliseconds 
   owner->results.resize(owner->who.in_parts ? 0 : owner->open);
   owner->started = now();
   owner->deadline = owner->started + within;
+  owner->patience = at_most_once && std::ranges::any_of(operations, is_write) ? within : std::chrono::milliseconds{};
   ++calls_;
   operations_ += owner->open;
   open_operations_ += owner->open;
@@ -160,14 +165,18 @@ void store_client::execute(store::batch&& operations, std::chrono::milliseconds 
 void store_client::line_up(item&& one) {
   auto& to = lanes_[node_of(one.slot)];
   const auto bytes = payload_bytes(one.op);
-  if (to.queue.empty() || to.queue.back().items->size() == store::limits::batch_operations ||
-      to.queue.back().bytes + bytes > store::limits::batch_bytes) {
-    to.queue.push_back({std::make_shared<std::vector<item>>(), 0});
-    to.queue.back().items->reserve(to.usual);
+  const auto patience = one.owner->patience;
+  auto last =
+      std::find_if(to.queue.rbegin(), to.queue.rend(), [&](const auto& each) { return each.patience == patience; });
+  if (last == to.queue.rend() || last->items->size() == store::limits::batch_operations ||
+      last->bytes + bytes > store::limits::batch_bytes) {
+    to.queue.push_back({.items = std::make_shared<std::vector<item>>(), .patience = patience});
+    last = to.queue.rbegin();
+    last->items->reserve(to.usual);
   }
-  to.queue.back().bytes += bytes;
-  to.queue.back().has_writes |= !std::holds_alternative<store::get_op>(one.op);
-  to.queue.back().items->push_back(std::move(one));
+  last->bytes += bytes;
+  last->has_writes |= is_write(one.op);
+  last->items->push_back(std::move(one));
 }
 
 void store_client::answer(caller& who, store::batch_reply reply, std::vector<std::uint32_t> places) {
@@ -239,6 +248,7 @@ bool store_client::may_send(std::size_t node) const {
 void store_client::send_flight(std::size_t node) {
   auto& lane = lanes_[node];
   const bool is_in_round = goes_in_rounds(lane.queue.front());
+  const bool is_patient = lane.queue.front().patience.count() > 0;
   const auto items = std::move(lane.queue.front().items);
   lane.queue.pop_front();
   const auto begun = now();
@@ -261,20 +271,29 @@ void store_client::send_flight(std::size_t node) {
   lane.usual = items->size();
   lane.sent = begun;
   const auto ticket = is_in_round ? round_.ask(node, begun) : request_round::ticket{};
-  ++frames_;
+  const auto frame = ++frames_;
+  if (is_patient) {
+    lane.patient.emplace(frame, items);
+    delayed_send(this, settings_.attempt_timeout, messages::run{[this, node, frame] { give_up_on(node, frame); }});
+  }
+  const auto leave_lane = [this, node, frame, is_patient] {
+    if (!is_patient || lanes_[node].patient.erase(frame) > 0)
+      --lanes_[node].flights;
+  };
   runtime::request(
       this, transport_, address_of(node),
       runtime::make_message(static_cast<std::uint16_t>(frame_kind::batch_request), store::encode(operations)),
-      attempt_time(deadline))
+      is_patient ? std::chrono::ceil<std::chrono::milliseconds>(deadline - begun) : attempt_time(deadline))
       .then(
-          [this, node, items, ticket](const runtime::wire_message& reply) {
+          [this, node, items, ticket, leave_lane](const runtime::wire_message& reply) {
             round_.answered(node, ticket, now());
+            leave_lane();
             land(node, items, reply);
           },
-          [this, node, items, ticket](const caf::error& fault) {
+          [this, node, items, ticket, leave_lane](const caf::error& fault) {
             const auto attempt = classify(fault);
             round_.end(ticket);
-            --lanes_[node].flights;
+            leave_lane();
             if (attempt.retry)
               return crash(node, items, attempt.why, attempt.may_have_happened);
             for (auto& one : *items)
@@ -283,8 +302,21 @@ void store_client::send_flight(std::size_t node) {
           });
 }
 
+void store_client::give_up_on(std::size_t node, std::uint64_t frame) {
+  if (const auto overdue = lanes_[node].patient.extract(frame)) {
+    --lanes_[node].flights;
+    note_failed(node, overdue.mapped());
+    wake_flush();
+  }
+}
+
+void store_client::note_failed(std::size_t node, const flight& items) {
+  lanes_[node].failed = now();
+  for (const auto& one : *items)
+    move_on(one.slot, node);
+}
+
 void store_client::land(std::size_t node, const flight& items, const runtime::wire_message& reply) {
-  --lanes_[node].flights;
   wake_flush();
   auto decoded = store::decode_batch_reply(reply.view());
   const bool sound = static_cast<frame_kind>(reply.kind) == frame_kind::batch_reply && decoded &&
@@ -341,11 +373,8 @@ void store_client::find_overtaken(std::span<item> items, std::span<const store::
 
 void store_client::crash(std::size_t node, const flight& items, store_error why, bool may_have_happened) {
   wake_flush();
-  if (why != store_error::overloaded) {
-    lanes_[node].failed = now();
-    for (const auto& one : *items)
-      move_on(one.slot, node);
-  }
+  if (why != store_error::overloaded)
+    note_failed(node, items);
   for (auto& one : *items) {
     one.repeated |= may_have_happened;
     again(std::move(one), why, false);
@@ -355,7 +384,8 @@ void store_client::crash(std::size_t node, const flight& items, store_error why,
 void store_client::again(item&& one, store_error why, bool at_once) {
   // After a few redirections in a row nobody knows better: wait for it.
   at_once = at_once && ++one.redirects % 4 != 0;
-  const bool lost = is_volatile(table_of(one.op)) && !std::holds_alternative<store::get_op>(one.op);
+  const bool lost =
+      (is_write(one.op) && is_volatile(table_of(one.op))) || (one.repeated && one.owner->patience.count() > 0);
   if (lost || one.owner->deadline <= now() + (at_once ? std::chrono::milliseconds{0} : settings_.retry_pause))
     return fail(one, one.repeated ? store_error::timeout : why);
   ++retries_;
@@ -416,7 +446,8 @@ void store_client::answer_part(call& of) {
 void store_client::fail(item& one, store_error why) {
   auto& owner = *one.owner;
   if (!owner.who.in_parts) {
-    owner.fault = why;
+    if (owner.fault != store_error::timeout) // what is unknown stays so
+      owner.fault = why;
     return settle(owner);
   }
   ++failures_;

@@ -10,10 +10,11 @@
 // Register it under store_client_name. Bounded: beyond `max_open_operations` callers get overloaded at once.
 // Retries: a request that may or may not have happened is repeated; a conditional write that then finds exactly its own
 // value reports success, and where entries are changed, timeout if it finds another: it may have been there first. A
-// plain put or erase may happen twice so; where that matters, compare and set. Volatile tables are not retried: their
-// writers repeat themselves anyway, and an old value must not overtake a newer one. Order is kept per caller and store
-// node while nothing is retried. What found a value for which the answer had no room has changed nothing, and is asked
-// again.
+// plain put or erase may happen twice so, and a put-if-absent whose row was erased in between: where that matters, ask
+// for `at_most_once`. Such writes have requests of their own, whose answers are waited for until the deadline. Volatile
+// tables are not retried: their writers repeat themselves anyway, and an old value must not overtake a newer one. Order
+// is kept per caller and store node while nothing is retried. What found a value for which the answer had no room has
+// changed nothing, and is asked again.
 //
 // Files: store_client.cpp; store_client_routes.cpp (where slots are); store_client_leases.cpp; store_client_scans.cpp.
 
@@ -86,6 +87,8 @@ private:
     std::size_t found_bytes = 0;
     std::optional<store::store_error> fault;
     store::timestamp started, deadline;
+    /// All its time, when it writes at most once; else 0.
+    std::chrono::milliseconds patience{};
   };
   struct item {
     /// There until this has an outcome.
@@ -117,12 +120,17 @@ private:
       flight items;
       std::size_t bytes = 0;
       bool has_writes = false;
+      /// That of all its calls.
+      std::chrono::milliseconds patience{};
     };
     std::deque<waiting_flight> queue;
     /// Of the last flight: the next one has hardly more.
     std::size_t usual = 0;
     /// Requests under way.
     std::size_t flights = 0;
+    /// Those of them that are waited for longer than an attempt is, by the numbers of their frames. Then they count no
+    /// longer.
+    std::map<std::uint64_t, flight> patient;
     store::timestamp sent{};
     /// When a request to it last came to nothing.
     std::optional<store::timestamp> failed{};
@@ -135,7 +143,7 @@ private:
     std::optional<store::timestamp> renewed;
   };
 
-  void execute(store::batch&& operations, std::chrono::milliseconds within, caller who);
+  void execute(store::batch&& operations, std::chrono::milliseconds within, caller who, bool at_most_once = false);
   void answer(caller& who, store::batch_reply reply, std::vector<std::uint32_t> places = {});
   void answer_part(call& of);
   void line_up(item&& one);
@@ -144,6 +152,9 @@ private:
   [[nodiscard]] bool goes_in_rounds(const lane::waiting_flight& next) const;
   void tell(const caf::actor& who, store_messages::executed_all replies);
   void send_flight(std::size_t node);
+  /// As an attempt's time-out does, but for its operations, which go on waiting.
+  void give_up_on(std::size_t node, std::uint64_t frame);
+  void note_failed(std::size_t node, const flight& items);
   void land(std::size_t node, const flight& items, const runtime::wire_message& reply);
   static void find_overtaken(std::span<item> items, std::span<const store::op_result> results);
   void crash(std::size_t node, const flight& items, store::store_error why, bool may_have_happened);

@@ -1,6 +1,6 @@
 // What callers see when store nodes die, fall silent, restart or lose frames.
 
-#include "actors/store/store_cluster_test.hpp"
+#include "actors/store/faulty_cluster_test.hpp"
 
 #include "store/codec.hpp"
 
@@ -15,57 +15,6 @@ using store::store_error;
 using store::table;
 using store::watch_event;
 using rows = std::map<std::string, std::string>;
-
-namespace {
-
-struct faulty_cluster : store_cluster {
-  using store_cluster::store_cluster;
-
-  void watch(contract_copy& copy, table of, std::string prefix = "") {
-    (void)user->watch(of, std::move(prefix), [&copy](const watch_event& event) { copy.apply(event); });
-    sim.run();
-  }
-  std::optional<store_error> lease(store::lease_action action, store::lease_id id,
-                                   std::chrono::milliseconds ttl = 10s) {
-    std::optional<expected<void, store_error>> out;
-    const auto done = [&](expected<void, store_error> result) { out = result; };
-    if (action == store::lease_action::grant)
-      user->grant_lease(id, ttl, done);
-    else
-      user->renew_lease(id, done);
-    sim.run();
-    for (auto waited = 0ms; !out && waited < deadline + 700ms; waited += 100ms)
-      sim.advance(100ms);
-    REQUIRE(out);
-    return *out ? std::nullopt : std::optional{out->error()};
-  }
-  /// Loses frames of `kind` from `from` to `to` until the returned counter is used up.
-  std::shared_ptr<int> lose(const std::string& from, const std::string& to, frame_kind kind, int count) {
-    auto left = std::make_shared<int>(count);
-    sim.network().set_faults([=](const runtime::frame_event& frame) -> runtime::frame_verdict {
-      if (frame.from != from || frame.to != to || frame.kind != static_cast<std::uint16_t>(kind) || *left == 0)
-        return {};
-      --*left;
-      return {true, 0ms};
-    });
-    return left;
-  }
-  void silence(const std::string& from) {
-    sim.network().set_faults([=](const runtime::frame_event& frame) -> runtime::frame_verdict {
-      return {frame.from == from, 0ms};
-    });
-  }
-  /// Streams of users: each store node also watches where slots are.
-  int watchers() {
-    int total = -static_cast<int>(hosts.size());
-    for (const auto& count : states("store node", "watchers"))
-      total += std::stoi(count);
-    return total;
-  }
-  void hear_all() { sim.network().set_faults({}); }
-};
-
-} // namespace
 
 TEST_CASE_METHOD(faulty_cluster,
                  "a store node that is gone costs its callers the time of a fail-over, and nothing else") {
@@ -186,54 +135,6 @@ TEST_CASE_METHOD(faulty_cluster, "nodes that accept but never answer are a timeo
   CHECK(op(store::put_if_absent_op{table::flows, key, "x"}).error() == store_error::timeout);
   hear_all();
   CHECK(value(table::flows, key) == "x"); // it had happened
-}
-
-TEST_CASE_METHOD(faulty_cluster, "a conditional write whose answer was lost is repeated and reports its own success") {
-  const auto key = key_at("s2", table::paths);
-  SECTION("put_if_absent") {
-    const auto left = lose("s2", "e1", frame_kind::batch_reply, 1);
-    const auto result = op(store::put_if_absent_op{table::paths, key, "mine"});
-    CHECK(*left == 0);
-    CHECK(result->ok());
-    CHECK(result->found->value == "mine");
-  }
-  SECTION("compare_and_set") {
-    const auto version = op(store::put_op{table::paths, key, "1"})->found->version;
-    const auto left = lose("s2", "e1", frame_kind::batch_reply, 1);
-    const auto result = op(store::compare_and_set_op{table::paths, key, "2", version});
-    CHECK(*left == 0);
-    CHECK(result->ok());
-    CHECK(result->found->version > version);
-  }
-  SECTION("but another's value is another's, for good where nobody overwrites") {
-    const auto flow = key_at("s2", table::flows);
-    REQUIRE(op(store::put_op{table::flows, flow, "theirs"})->ok());
-    const auto left = lose("s2", "e1", frame_kind::batch_reply, 1);
-    const auto result = op(store::put_if_absent_op{table::flows, flow, "mine"});
-    CHECK(*left == 0);
-    CHECK(result->code == op_code::conflict);
-    CHECK(result->found->value == "theirs");
-  }
-  SECTION("where entries change, another's value does not say that ours was never there") {
-    REQUIRE(op(store::put_op{table::paths, key, "theirs"})->ok());
-    const auto left = lose("s2", "e1", frame_kind::batch_reply, 1);
-    CHECK(op(store::put_if_absent_op{table::paths, key, "mine"}).error() == store_error::timeout);
-    CHECK(*left == 0);
-  }
-}
-
-TEST_CASE_METHOD(faulty_cluster,
-                 "writes to volatile tables are not repeated: an old value must not overtake a new one") {
-  const auto key = key_at("s2", table::status);
-  const auto left = lose("s2", "e1", frame_kind::batch_reply, 1);
-  const auto first = start_op(store::put_op{table::status, key, "old"});
-  const auto second = start_op(store::put_op{table::status, key, "new"});
-  REQUIRE(*second);
-  CHECK((**second)->ok());
-  sim.advance(deadline);
-  REQUIRE(*first);
-  CHECK((**first).error() == store_error::timeout);
-  CHECK(value(table::status, key) == "new");
 }
 
 TEST_CASE_METHOD(faulty_cluster, "a watch goes to another node when its own is gone, without a gap") {

@@ -22,13 +22,13 @@ namespace {
 
 api_answer run_one(const store_caller& caller, std::string_view verb, store_request request) {
   const auto form = request.manner.form;
-  const auto reply = caller.execute(std::move(request.operations), request.manner.within);
+  const auto reply = caller.execute(std::move(request.operations), request.manner.within, !request.may_repeat);
   return reply ? answer_of(verb, reply->front(), form) : answer_of(reply.error());
 }
 
 api_answer run_batch(const store_caller& caller, store_request request) {
   const auto form = request.manner.form;
-  const auto reply = caller.execute(std::move(request.operations), request.manner.within);
+  const auto reply = caller.execute(std::move(request.operations), request.manner.within, !request.may_repeat);
   return reply ? answer_of(*reply, form) : answer_of(reply.error());
 }
 

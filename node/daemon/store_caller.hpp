@@ -46,9 +46,10 @@ public:
                  });
     return out;
   }
-  [[nodiscard]] store::batch_reply execute(store::batch operations, std::chrono::milliseconds within) const {
-    return ask<actors::store_messages::executed>(actors::store_messages::execute{std::move(operations), within},
-                                                 within);
+  [[nodiscard]] store::batch_reply execute(store::batch operations, std::chrono::milliseconds within,
+                                           bool at_most_once = false) const {
+    return ask<actors::store_messages::executed>(
+        actors::store_messages::execute{std::move(operations), within, at_most_once}, within);
   }
   /// All entries of a table, up to store_view::max_entries. Throws api_refusal 503: another node may know.
   [[nodiscard]] std::vector<store::entry> read_table(store::table table) const;

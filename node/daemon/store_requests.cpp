@@ -298,6 +298,7 @@ store_request parse_write(std::string_view verb, std::string_view body) {
   fields from{value};
   store_request out;
   out.operations.push_back(operation_in(verb, from));
+  out.may_repeat = from.flag("repeat");
   out.manner = manner_in(from);
   from.end();
   check_size(out.operations);
@@ -333,6 +334,7 @@ store_request parse_batch(std::string_view body) {
       throw api_refusal{why.status, "operation " + std::to_string(i) + ": " + why.what(), why.code};
     }
   }
+  out.may_repeat = from.flag("repeat");
   out.manner = manner_in(from);
   from.end();
   check_size(out.operations);

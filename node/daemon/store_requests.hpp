@@ -36,6 +36,8 @@ struct store_manner {
 struct store_request {
   store::batch operations;
   store_manner manner;
+  /// Writes whose outcome is unknown are sent again, and so may happen twice.
+  bool may_repeat = false;
 };
 struct store_scan {
   store::table from{};

@@ -61,6 +61,9 @@ TEST_CASE("requests to write become operations") {
       {"operation":"put","table":"user","key":"b","value":"c"}],"encoding":"base64"})");
   CHECK(batch.operations.size() == 2);
   CHECK(batch.manner.form == byte_form::base64);
+  CHECK_FALSE(batch.may_repeat);
+  CHECK_FALSE(parse_write("erase", lines.back().body).may_repeat);
+  CHECK(parse_write("erase", R"({"table":"user","key":"a","repeat":true})").may_repeat);
 }
 
 TEST_CASE("what is not understood is refused, and said where") {

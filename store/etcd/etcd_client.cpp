@@ -224,10 +224,10 @@ private:
         return;
       }
       at->may_have_happened |= sent_after > 0;
-      if (at->once && at->may_have_happened)
-        return give_up(at);
     }
     move_on(at->endpoint);
+    if (at->once && at->may_have_happened)
+      return give_up(at);
     if (at->is_stream() || at->attempts % settings_.endpoints.size() == 0)
       at->not_before = clock::now() + pause;
   }

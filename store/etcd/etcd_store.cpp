@@ -81,7 +81,7 @@ void etcd_store::post(std::function<void()> what) {
 
 // Batches.
 
-void etcd_store::execute(batch operations, std::chrono::milliseconds within, batch_callback done) {
+void etcd_store::execute(batch operations, std::chrono::milliseconds within, bool at_most_once, batch_callback done) {
   auto fault = check(operations);
   if (!fault && open_operations_ + operations.size() > settings_.max_open_operations)
     fault = store_error::overloaded;
@@ -98,7 +98,8 @@ void etcd_store::execute(batch operations, std::chrono::milliseconds within, bat
   for (std::size_t i = 0; i < operations.size(); ++i) {
     auto& op = operations[i];
     const auto lane = hash_text(key_of(op), static_cast<std::uint64_t>(table_of(op))) % lanes_.size();
-    lanes_[lane].queue.push_back({owner, i, std::move(op)});
+    const bool once = at_most_once || is_volatile(table_of(op));
+    lanes_[lane].queue.push_back({owner, i, std::move(op), once});
   }
   for (std::size_t lane = 0; lane < lanes_.size(); ++lane)
     pump(lane);
@@ -115,9 +116,9 @@ void etcd_store::pump(std::size_t lane) {
   auto deadline = timestamp::max();
   for (const auto& one : next->items)
     deadline = std::min(deadline, one.owner->deadline);
-  const bool once =
-      is_volatile(table_of(next->operations.front())) &&
-      !std::ranges::all_of(next->operations, [](const auto& op) { return std::holds_alternative<get_op>(op); });
+  const bool once = next->items.front().at_most_once && !std::ranges::all_of(next->operations, [](const auto& op) {
+                      return std::holds_alternative<get_op>(op);
+                    });
   shared_->client->ask("/v3/kv/txn", etcd::txn_request(shared_->space, next->operations), left_until(deadline), once,
                        [this, self = shared_, next](reply got) {
                          if (got.status == 200) {
@@ -153,7 +154,7 @@ std::shared_ptr<etcd_store::flight> etcd_store::take_flight(std::size_t lane) {
     const auto lease = lease_of(next.op);
     bytes += payload_bytes(next.op);
     if (!out->items.empty() && (bytes > most_flight_bytes || (lease != 0 && out->lease != 0 && lease != out->lease) ||
-                                is_volatile(in) != is_volatile(table_of(out->operations.front()))))
+                                next.at_most_once != out->items.front().at_most_once))
       break;
     if (!std::holds_alternative<get_op>(next.op) && !written.emplace(in, key_of(next.op)).second)
       break;
@@ -220,7 +221,8 @@ void etcd_store::finish(const item& one, op_result result) {
 }
 
 void etcd_store::fail(const item& one, store_error why) {
-  one.owner->fault = why;
+  if (one.owner->fault != store_error::timeout) // what is unknown stays so
+    one.owner->fault = why;
   settle(*one.owner);
 }
 

@@ -53,7 +53,7 @@ public:
   ~etcd_store() override;
 
   void execute(batch operations, batch_callback done) override {
-    execute(std::move(operations), settings_.deadline, std::move(done));
+    execute(std::move(operations), settings_.deadline, false, std::move(done));
   }
   void scan(table from, std::string prefix, std::size_t limit, std::string continuation, page_callback done) override {
     scan(from, std::move(prefix), limit, std::move(continuation), settings_.deadline, std::move(done));
@@ -67,7 +67,8 @@ public:
   void revoke_lease(lease_id id, done_callback done) override { revoke_lease(id, settings_.deadline, std::move(done)); }
 
   // The same within a time of the caller's.
-  void execute(batch operations, std::chrono::milliseconds within, batch_callback done);
+  /// @param at_most_once a write that may have happened is not sent again, and ends with timeout.
+  void execute(batch operations, std::chrono::milliseconds within, bool at_most_once, batch_callback done);
   void scan(table from, std::string prefix, std::size_t limit, std::string continuation,
             std::chrono::milliseconds within, page_callback done);
   void grant_lease(lease_id id, std::chrono::milliseconds ttl, std::chrono::milliseconds within, done_callback done);
@@ -93,6 +94,7 @@ private:
     std::shared_ptr<call> owner;
     std::size_t place = 0;
     operation op;
+    bool at_most_once = false;
   };
   struct lane {
     std::deque<item> queue;

@@ -277,6 +277,20 @@ TEST_CASE("an answer that is lost is asked for again, and what happened is told 
     CHECK(fixture.op(put_op{table::status, "i", "v"}).error() == store_error::timeout);
     CHECK(fixture.value(table::status, "i") == "v");
   }
+  SECTION("nor one that is to be written at most once, and the next write goes to another etcd") {
+    liar loses{real, overtaken(table::paths)};
+    etcd_store_fixture fixture{{loses.endpoint(), real}, lab, 30s, false};
+    std::vector<std::optional<store_error>> faults;
+    for (const auto* key : {"taken", "other"}) {
+      const auto before = faults.size();
+      fixture.etcd().execute({put_op{table::paths, key, "x"}}, 30s, true, [&](const auto& results) {
+        faults.push_back(results ? std::nullopt : std::optional{results.error()});
+      });
+      fixture.run_until([&] { return faults.size() > before; });
+    }
+    CHECK(faults == decltype(faults){store_error::timeout, std::nullopt});
+    CHECK(fixture.value(table::paths, "taken") == "y");
+  }
 }
 
 TEST_CASE("garbage, and another etcd cluster's answers, are refused and the next endpoint asked") {

@@ -11,19 +11,12 @@ namespace {
 
 constexpr auto table = store::table::paths;
 
-sim::value_id number_of(const std::string& text) {
-  sim::value_id out = 0;
-  std::from_chars(text.data(), text.data() + text.size(), out);
-  return out;
-}
-
 } // namespace
 
 checked_load::checked_load(caf::actor_config& config, caf::actor client, const options& how,
                            std::shared_ptr<load_history> out)
-    : runtime::observed_actor{config, "checked load", "checked load"}, options_{how},
-      store_{*this, std::move(client), {.deadline = how.deadline}}, out_{std::move(out)}, random_{how.seed},
-      current_(how.keys) {}
+    : runtime::observed_actor{config, "checked load", "checked load"}, options_{how}, client_{std::move(client)},
+      store_{*this, client_, {.deadline = how.deadline}}, out_{std::move(out)}, random_{how.seed}, current_(how.keys) {}
 
 caf::behavior checked_load::make_behavior() {
   for (std::uint32_t client = 0; client < options_.clients; ++client)
@@ -37,8 +30,15 @@ sim::duration checked_load::now() const {
 
 std::string checked_load::text_of(sim::value_id value) const {
   auto out = std::to_string(value);
-  out.resize(std::max(out.size(), options_.value_bytes), ' ');
+  out.resize(std::max(out.size(), options_.value_bytes), static_cast<char>('a' + value % 26));
   return out;
+}
+
+/// One that nobody wrote, when the text is not all as it was written.
+sim::value_id checked_load::number_of(const std::string& text) const {
+  sim::value_id out = 0;
+  std::from_chars(text.data(), text.data() + text.size(), out);
+  return text == text_of(out) ? out : ~sim::value_id{0};
 }
 
 void checked_load::go_on(std::uint32_t client) {
@@ -60,7 +60,8 @@ void checked_load::go_on(std::uint32_t client) {
   made.client = client;
   made.invoked = now();
   store::batch what;
-  const auto kind = random_() % 4;
+  const bool at_most_once = place % 2 == 1;
+  const auto kind = random_() % (at_most_once ? 6 : 4);
   if (kind == 0 || (kind == 1 && seen.value == 0)) {
     made.what = operation::kind::put_if_absent;
     made.writes = next_value_++;
@@ -70,16 +71,34 @@ void checked_load::go_on(std::uint32_t client) {
     made.writes = next_value_++;
     made.expects = seen.value;
     what.push_back(store::compare_and_set_op{table, key, text_of(made.writes), seen.version, 0});
-  } else {
+  } else if (kind == 3) {
     what.push_back(store::get_op{table, key});
+  } else if (kind == 4) {
+    made.what = operation::kind::put;
+    made.writes = next_value_++;
+    what.push_back(store::put_op{table, key, text_of(made.writes), 0});
+  } else {
+    made.what = operation::kind::erase;
+    what.push_back(store::erase_op{table, key, {}});
   }
   ++under_way_;
-  store_.execute(std::move(what), [this, client, key, made](const auto& results) {
+  const auto done = [this, client, key, made](const auto& results) {
     --under_way_;
     answered(client, key, made,
              results ? expected<store::op_result, store::store_error>{results->front()} : unexpected{results.error()});
     go_on(client);
-  });
+  };
+  if (at_most_once)
+    execute_once(std::move(what), done);
+  else
+    store_.execute(std::move(what), done);
+}
+
+void checked_load::execute_once(store::batch what, const store::store::batch_callback& done) {
+  // Short: each of these that a node which stands still has got keeps its client so long.
+  request(client_, caf::infinite, actors::store_messages::execute{std::move(what), options_.deadline / 4, true})
+      .then([done](actors::store_messages::executed& answer) { done(std::move(answer.reply)); },
+            [done](const caf::error&) { done(unexpected{store::store_error::timeout}); });
 }
 
 void checked_load::answered(std::uint32_t, const std::string& key, operation done,

@@ -1,8 +1,10 @@
 #pragma once
 // Clients of a real store that write down what they did and saw, for tests/sim's checker of linearizability.
 //
-// Each client has one operation under way on a key of a few; values are numbers, each written at most once.
-// Threading: clients run in an actor of their own; the results are read when it has ended.
+// Each client has one operation under way on a key of a few; values are numbers, each written at most once. Half of the
+// keys are used as nodes use theirs, by conditional writes that the client repeats. The others as the HTTP API's are:
+// at most once, and by puts and erases too. Threading: clients run in an actor of their own; the results are read when
+// it has ended.
 
 #include "actors/store/actor_store.hpp"
 #include "runtime/observed.hpp"
@@ -59,14 +61,17 @@ private:
   };
 
   void go_on(std::uint32_t client);
+  void execute_once(store::batch what, const store::store::batch_callback& done);
   void read_back();
   void read_back_next();
   [[nodiscard]] std::string text_of(sim::value_id value) const;
+  [[nodiscard]] sim::value_id number_of(const std::string& text) const;
   [[nodiscard]] sim::duration now() const;
   void answered(std::uint32_t client, const std::string& key, sim::operation done,
                 const expected<store::op_result, store::store_error>& result);
 
   const options options_;
+  const caf::actor client_;
   actors::actor_store store_;
   const std::shared_ptr<load_history> out_;
   std::mt19937_64 random_;

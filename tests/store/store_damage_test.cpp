@@ -32,7 +32,7 @@ void fill_engines(const store_processes& cluster, std::size_t through, unsigned 
       letter = static_cast<char>('0' + random() % 64);
     std::erase(value, '\\');
     REQUIRE(cluster.post(through, "put",
-                         R"({"timeout_ms": 10000, "table": "user", "key": ")" + std::to_string(row) +
+                         R"({"timeout_ms": 10000, "repeat": true, "table": "user", "key": ")" + std::to_string(row) +
                              R"(", "value": ")" + value + R"("})") == 200);
   }
 }
@@ -97,7 +97,7 @@ TEST_CASE("a node whose disk hangs says so, all slots go on without it, and it i
   cluster.hang_disk(victim);
   for (int row = 0; row < 160; ++row) // some of each slot
     REQUIRE(cluster.post(victim, "put",
-                         R"({"timeout_ms": 9000, "table": "user", "value": "v", "key": ")" + std::to_string(row) +
+                         R"({"timeout_ms": 9000, "repeat": true, "table": "user", "value": "v", "key": ")" + std::to_string(row) +
                              R"("})") == 200);
   cluster.await(patience, "it is not left out", [&] { return cluster.is_left_out(victim); });
   cluster.await(patience, "nothing is said", [&] {

@@ -242,7 +242,7 @@ def check_watch(report, file):
     # A store node is killed: the stream of another one goes on, and no change is missed. (s1 has the register.)
     kill_node("s3")
     for i in range(100, 160):
-        status, body = answer("s1", "put", body=row(f"w/{i % 10}", str(i), timeout_ms=10_000))
+        status, body = answer("s1", "put", body=row(f"w/{i % 10}", str(i), timeout_ms=10_000, repeat=True))
         if status != 200:
             raise Failure(f"put: {status} {body}")
     # Each slot's changes come in order; which slot's come first nobody says.
@@ -261,12 +261,12 @@ def check_watch(report, file):
     start_node(file, "s3")
     await_healthy()
     for i in range(160, 180):
-        answer("s1", "put", body=row(f"w/{i % 10}", str(i), timeout_ms=10_000))
+        answer("s1", "put", body=row(f"w/{i % 10}", str(i), timeout_ms=10_000, repeat=True))
     kill_node("s2")
     many.join(20)
     report.check(not many.is_alive(), "the stream of a killed node ends", f"curl exit {many.process.wait()}")
     for i in range(180, 200):
-        answer("s1", "put", body=row(f"w/{i % 10}", str(i), timeout_ms=10_000))
+        answer("s1", "put", body=row(f"w/{i % 10}", str(i), timeout_ms=10_000, repeat=True))
     again = Stream("s3", "table=user&prefix=w/", "-H", f"Last-Event-ID: {resumed_from}")
     again.await_event(lambda event: event["event"] == "put" and event["data"]["value"] == "199", "the last change comes", 40)
     seen = [event["data"]["value"] for event in again.changes()]
