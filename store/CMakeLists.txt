@@ -2,7 +2,7 @@
 glocal_library(glocal_store
   SOURCES checkpoint.cpp codec.cpp codec_parts.cpp engine.cpp erased_keys.cpp hash_ring.cpp incoming_snapshot.cpp
           lease_book.cpp local_store.cpp log_disk.cpp log_entry.cpp memory_engine.cpp memory_register.cpp
-          operation_list.cpp packed_command.cpp placement.cpp placement_codec.cpp read_cache.cpp replica.cpp
+          operation_list.cpp packed_command.cpp placement.cpp placement_codec.cpp read_ahead.cpp read_cache.cpp replica.cpp
           replica_backup.cpp replica_catch_up.cpp replica_clients.cpp replica_codec.cpp replica_log.cpp replica_primary.cpp
           rocksdb_engine.cpp rocksdb_engine_env.cpp rocksdb_engine_file.cpp
           rocksdb_engine_merges.cpp rocksdb_engine_rows.cpp row_index.cpp segment_log.cpp shared_entry.cpp slot_recovery.cpp slot_state.cpp

@@ -98,8 +98,7 @@ public:
   [[nodiscard]] bool fetch_cached(glocal::store::table in, std::string_view key) {
     return table_.fetch_cached(in, key);
   }
-  void take_back(const slot_table::cold_source& from, glocal::store::table in, std::string_view key,
-                 shared_entry found) {
+  void take_back(const cold_source& from, glocal::store::table in, std::string_view key, shared_entry found) {
     table_.take_back(from, in, key, std::move(found));
   }
   /// Of rows, with those of a snapshot that is coming in.
@@ -114,16 +113,13 @@ private:
   using duration = std::chrono::milliseconds;
 
   struct transfer {
-    struct place {
-      std::size_t lease = 0;
-      checkpoint::cursor row{};
-    };
     std::uint64_t number = 0;
-    checkpoint state;
-    /// Of the part that is under way.
-    place begin{}, end{};
-    std::uint32_t part = 0;
-    bool is_last = false;
+    std::shared_ptr<const checkpoint> state;
+    /// The part that is under way, or is waited for; and the last one that was ordered to be read ahead.
+    std::uint32_t part = 0, ordered = 0;
+    checkpoint_part::place begin{};
+    /// That part and the one after it, as far as they are read.
+    std::optional<checkpoint_part> current{}, next{};
   };
   /// Of a learner that lacks more than a few entries.
   struct lag {
@@ -253,7 +249,9 @@ private:
   void retain_log();
   void catch_up(const member& who, peer& to, bool force);
   void note_progress(peer& of);
+  [[nodiscard]] part_order order_of(const transfer& sending, const checkpoint_part::place& from) const;
   void send_snapshot(const member& who, peer& to);
+  void on(part_read_event& event);
   void handle(const member& from, snapshot_reply& reply);
   bool add_learner(slot_view& wanted);
 

@@ -56,7 +56,7 @@ void replica::catch_up(const member& who, peer& to, bool force) {
     force = true;
   }
   if (behind.turn && !behind.snapshot && to.next <= log_.base().index) {
-    behind.snapshot = transfer{++transfers_, committed()};
+    behind.snapshot = transfer{++transfers_, std::make_shared<const checkpoint>(committed())};
     force = true;
   }
   if (behind.snapshot) {
@@ -86,26 +86,42 @@ void replica::note_progress(peer& of) {
   }
 }
 
+part_order replica::order_of(const transfer& sending, const checkpoint_part::place& from) const {
+  constexpr std::size_t most_items = 1024; // all slots of a shard wait while it takes one in
+  return {sending.state, from, most_items, options_.message_bytes, framing_bytes};
+}
+
 void replica::send_snapshot(const member& who, peer& to) {
   auto& sending = *to.behind->snapshot;
-  const auto& state = sending.state;
-  auto& end = sending.end = sending.begin;
-  snapshot_message part{state.at, state.index, sending.part, false, {}, {}, sending.number};
-  // Rows may be cold, and all slots of the shard wait while they are read.
-  constexpr std::size_t most_rows = 1024;
-  std::size_t bytes = 0;
-  const auto has_room = [&] {
-    return bytes < options_.message_bytes && part.leases.size() + part.entries.size() < most_rows;
-  };
-  for (; end.lease < state.leases.size() && has_room(); bytes += framing_bytes)
-    part.leases.push_back(state.leases[end.lease++]);
-  sending.is_last = part.last = has_room() && state.read(end.row, [&](const shared_entry& row) {
-    part.entries.push_back(row);
-    bytes += framing_bytes + payload_bytes(row);
-    return has_room();
-  });
+  if (!sending.current)
+    sending.current = order_of(sending, sending.begin).read();
+  const auto& [leases, rows, end, is_last] = *sending.current;
   to.sent = time_;
-  send_to(who, std::move(part));
+  send_to(who, snapshot_message{sending.state->at,
+                                sending.state->index,
+                                sending.part,
+                                is_last,
+                                {rows.begin(), rows.end()},
+                                leases,
+                                sending.number});
+  if (auto next = order_of(sending, end); !is_last && next.takes_disk() && sending.ordered <= sending.part)
+    out_.emplace_back(read_ahead_action{sending.number, sending.ordered = sending.part + 1, std::move(next)});
+}
+
+/// A part is the same whenever it is read, also after its transfer has begun anew.
+void replica::on(part_read_event& event) {
+  for (auto& [who, to] : peers_) {
+    if (!to.behind || !to.behind->snapshot || to.behind->snapshot->number != event.transfer)
+      continue;
+    auto& sending = *to.behind->snapshot;
+    if (event.part == sending.part + 1) {
+      sending.next = std::move(event.found);
+    } else if (event.part == sending.part && !sending.current) {
+      sending.current = std::move(event.found);
+      send_snapshot(who, to);
+    }
+    return;
+  }
 }
 
 void replica::handle(const member& from, snapshot_reply& reply) {
@@ -118,23 +134,23 @@ void replica::handle(const member& from, snapshot_reply& reply) {
     return;
   auto& sending = *to.behind->snapshot;
   if (reply.next == 0 && sending.part != 0) { // it has forgotten what it had
-    sending.begin = {};
-    sending.part = 0;
+    sending = transfer{sending.number, sending.state};
     return send_snapshot(from, to);
   }
   // It may have more than was sent since the last beginning, when it was an old answer that asked for one.
-  if (reply.next <= sending.part)
+  if (reply.next <= sending.part || !sending.current)
     return;
   to.progressed = time_;
-  if (sending.is_last) {
-    to.next = sending.state.at.index + 1;
+  if (sending.current->is_last) {
+    to.next = sending.state->at.index + 1;
     to.behind->snapshot.reset();
     to.probing = true;
     return replicate(from, to, true);
   }
-  sending.begin = sending.end;
-  ++sending.part;
-  send_snapshot(from, to);
+  sending.begin = sending.current->end;
+  sending.current = std::exchange(sending.next, {});
+  if (++sending.part != sending.ordered || sending.current) // else when it has been read
+    send_snapshot(from, to);
 }
 
 bool replica::add_learner(slot_view& wanted) {

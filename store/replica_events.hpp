@@ -86,6 +86,12 @@ struct staged_event {
   std::uint64_t stage = 0;
   std::shared_ptr<const stored_rows> rows{};
 };
+/// What a read_ahead_action has read.
+struct part_read_event {
+  std::uint64_t transfer = 0;
+  std::uint32_t part = 0;
+  checkpoint_part found;
+};
 /// The state up to `index`, which is revision `at`, survives a loss of power without the log (what apply_action said is
 /// in RocksDB and flushed).
 struct flushed_event {
@@ -113,10 +119,10 @@ struct placement_event {
 };
 /// Nobody waits for the processor now: time for what the replica has put off (replica::has_put_off).
 struct spare_time_event {};
-using replica_event =
-    std::variant<batch_event, scan_event, subscribe_event, unsubscribe_event, renew_leases_event, revoke_lease_event,
-                 tick_event, written_event, staged_event, flushed_event, disk_failed_event, register_read_event,
-                 register_set_event, register_changed_event, placement_event, spare_time_event, replica_message>;
+using replica_event = std::variant<batch_event, scan_event, subscribe_event, unsubscribe_event, renew_leases_event,
+                                   revoke_lease_event, tick_event, written_event, staged_event, part_read_event,
+                                   flushed_event, disk_failed_event, register_read_event, register_set_event,
+                                   register_changed_event, placement_event, spare_time_event, replica_message>;
 
 /// Cut the slot's log after `truncate_after` if given, then append `entries`. Answer written_event when it is durable.
 /// Writes of one slot happen in their order.
@@ -131,6 +137,13 @@ struct stage_action {
   std::uint64_t stage = 0;
   bool first = false, last = false;
   slot_write write;
+};
+/// The next part of a snapshot that this one sends has cold rows: read it elsewhere, and answer part_read_event. Or
+/// never: the replica reads it itself when a heartbeat is due.
+struct read_ahead_action {
+  std::uint64_t transfer = 0;
+  std::uint32_t part = 0;
+  part_order order;
 };
 /// Replace the slot's state by the one that is staged, which is that of `at`, and its log by nothing. First the state
 /// must be durable, then the mark in the log that drops what was there. Answer written_event.
@@ -167,8 +180,8 @@ struct redirect_action {
   std::optional<node_name> primary{};
 };
 using replica_action =
-    std::variant<write_action, stage_action, install_action, apply_action, release_action, send_action, confirm_action,
-                 read_register_action, set_register_action, redirect_action, reply_action, scan_reply_action,
-                 refuse_action, publish_action, lease_attached_action, lease_detached_action>;
+    std::variant<write_action, stage_action, read_ahead_action, install_action, apply_action, release_action,
+                 send_action, confirm_action, read_register_action, set_register_action, redirect_action, reply_action,
+                 scan_reply_action, refuse_action, publish_action, lease_attached_action, lease_detached_action>;
 
 } // namespace glocal::store

@@ -132,6 +132,11 @@ private:
     if (std::find(slow.begin(), slow.end(), by) == slow.end())
       todo_.emplace_back([this, by, done] { feed(by, done); });
   }
+  void carry_out(const node_name& by, read_ahead_action& action) {
+    todo_.emplace_back([this, by, action] {
+      feed(by, part_read_event{action.transfer, action.part, action.order.read()});
+    });
+  }
   void carry_out(const node_name& by, install_action& action) {
     (void)disks[by].adopt(0);
     ++snapshots;

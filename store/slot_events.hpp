@@ -5,6 +5,7 @@
 #include "store/checkpoint.hpp"
 #include "store/engine.hpp"
 #include "store/operation_list.hpp"
+#include "store/read_ahead.hpp"
 #include "store/types.hpp"
 
 #include <memory>
@@ -41,6 +42,8 @@ struct scan_event {
   std::size_t limit = limits::scan_page_entries;
   /// The first entry of a page may be larger.
   std::size_t max_bytes = limits::scan_page_bytes;
+  /// What came of slot_table::page_order_of this, if that was read.
+  std::shared_ptr<const stored_page> ahead{};
 };
 /// Starts a stream of records: from what follows revision `from`, or from a snapshot.
 struct subscribe_event {

@@ -16,6 +16,11 @@ const shared_entry& used(const row_index::row& row) noexcept {
   return row.now;
 }
 
+/// The least key of a scan; where it lacks the prefix, the scan finds nothing.
+std::string first_key(std::string_view prefix, std::string_view after) {
+  return after.empty() || after < prefix ? std::string{prefix} : key_after(after);
+}
+
 void unlink(const shared_entry& former, slot_table::changes& out) {
   if (former.lease() != 0)
     out.mutations.emplace_back(erase_link{{former.lease(), former.table(), former.version()}});
@@ -140,7 +145,8 @@ scan_reply_action slot_table::scan(const scan_event& event) {
   ++counters_.scans;
   scan_reply_action reply{event.request, {}, std::nullopt};
   std::size_t size = 0, passed = 0;
-  scan(event.from, event.prefix, event.after, [&](const shared_entry& row) {
+  const auto* ahead = event.ahead && event.ahead->source == source() ? event.ahead.get() : nullptr;
+  scan(event.from, event.prefix, event.after, ahead, [&](const shared_entry& row) {
     if (has_lapsed(row)) {
       if (++passed >= most_passed)
         reply.more_after = row.key();
@@ -154,7 +160,19 @@ scan_reply_action slot_table::scan(const scan_event& event) {
       reply.entries.push_back(row);
     return !reply.more_after;
   });
+  if (!reply.more_after && ahead != nullptr && !ahead->is_all)
+    reply.more_after = ahead->rows.back().key();
   return reply;
+}
+
+std::optional<page_order> slot_table::page_order_of(const scan_event& event) const {
+  auto from = first_key(event.prefix, event.after);
+  if (rows_of(event.from).cold == 0 || !from.starts_with(event.prefix))
+    return std::nullopt;
+  // More than a small page takes: each may have been erased or have lapsed.
+  constexpr std::size_t least_rows = 64;
+  const auto rows = std::max(event.limit, has_lapsed_rows() ? most_passed : least_rows);
+  return page_order{source(), event.from, event.prefix, std::move(from), rows, event.max_bytes};
 }
 
 row_result slot_table::read(table in, std::string_view key) {
@@ -179,9 +197,9 @@ std::vector<row_result> slot_table::read(std::span<const operation_view> gets) {
   return out;
 }
 
-void slot_table::scan(table in, std::string_view prefix, std::string_view after,
+void slot_table::scan(table in, std::string_view prefix, std::string_view after, const stored_page* ahead,
                       const std::function<bool(const shared_entry&)>& visit) const {
-  const auto from = after.empty() || after < prefix ? std::string{prefix} : key_after(after);
+  const auto from = first_key(prefix, after);
   if (!from.starts_with(prefix))
     return;
   const auto in_memory = rows_of(in).memory.ascending(from);
@@ -191,11 +209,14 @@ void slot_table::scan(table in, std::string_view prefix, std::string_view after,
     for (; goes_on && next != in_memory.second && is_due((*next)->now.key()); ++next)
       goes_on = visit((*next)->now);
   };
-  if (rows_of(in).cold > 0)
-    stored_->scan(in, prefix, from, [&](const shared_entry& row) {
-      visit_memory([&](std::string_view key) { return key <= row.key(); });
-      return goes_on = goes_on && (is_outdated(in, row.key()) || visit(row));
-    });
+  const auto visit_stored = [&](const shared_entry& row) {
+    visit_memory([&](std::string_view key) { return key <= row.key(); });
+    return goes_on = goes_on && (is_outdated(in, row.key()) || visit(row));
+  };
+  if (ahead != nullptr)
+    goes_on = std::ranges::all_of(ahead->rows, visit_stored) && ahead->is_all;
+  else if (rows_of(in).cold > 0)
+    stored_->scan(in, prefix, from, visit_stored);
   visit_memory([&](std::string_view key) { return key.starts_with(prefix); });
 }
 

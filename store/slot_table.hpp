@@ -27,6 +27,7 @@
 #include <array>
 #include <functional>
 #include <map>
+#include <optional>
 #include <span>
 #include <string_view>
 
@@ -78,12 +79,6 @@ public:
     leased_rows rows;
   };
 
-  /// Where cold rows are, and how far the table relied on the engine when it said so.
-  struct cold_source {
-    std::shared_ptr<const stored_rows> rows;
-    revision flushed = 0;
-  };
-
   /// Reads what is cold from `image.stored`. Where that is null, everything stays in memory.
   explicit slot_table(slot_image image);
 
@@ -114,9 +109,12 @@ public:
   [[nodiscard]] bool has_lapsed_rows() const noexcept { return !ended_.empty(); }
   [[nodiscard]] std::size_t lapsed_count() const noexcept;
 
-  /// A page ends early, even without an entry, when it has gone past `most_passed` lapsed rows.
+  /// A page ends early, even without an entry, when it has gone past `most_passed` lapsed rows, or has come to the end
+  /// of `event.ahead`. With that it does not ask the engine, unless source() has become another one.
   [[nodiscard]] scan_reply_action scan(const scan_event& event);
   static constexpr std::size_t most_passed = 4096;
+  /// What scan() would read of the engine; none when memory has all.
+  [[nodiscard]] std::optional<page_order> page_order_of(const scan_event& event) const;
   /// As a get says it: ok or not_found. A cold row is in memory then.
   [[nodiscard]] row_result read(table in, std::string_view key);
   /// The same for the table and key of each of `gets`, whose memory is waited for together.
@@ -124,7 +122,9 @@ public:
   /// Calls `visit` for the entries with `prefix` and a key > `after` (all when empty), in order, until it says false.
   /// Also for lapsed ones: it is the state that changes go on from. What is cold stays so.
   void scan(table in, std::string_view prefix, std::string_view after,
-            const std::function<bool(const shared_entry&)>& visit) const;
+            const std::function<bool(const shared_entry&)>& visit) const {
+    scan(in, prefix, after, nullptr, visit);
+  }
 
   /// Appends the tallies that have changed since the last time. The engine needs them with the last of the changes
   /// that it applies at once, and not with each.
@@ -146,6 +146,7 @@ public:
   void take_back(const cold_source& from, table in, std::string_view key, shared_entry found);
   [[nodiscard]] std::size_t memory_bytes() const noexcept { return memory_bytes_; }
   [[nodiscard]] std::size_t cold_count() const noexcept { return cold_count_; }
+  [[nodiscard]] std::size_t cold_count(table in) const noexcept { return rows_of(in).cold; }
 
   [[nodiscard]] const std::map<lease_id, held_lease>& leases() const noexcept { return leases_; }
   [[nodiscard]] const held_lease* find_lease(lease_id id) const;
@@ -185,6 +186,9 @@ private:
   written write(const operation_view& op, const row_index::row* row, std::span<const lease_record> grants,
                 std::uint64_t stamp, changes& out);
   void remove(const row_index::row& gone, changes& out);
+  /// @param ahead stands for the engine, and the scan ends where it does; or null.
+  void scan(table in, std::string_view prefix, std::string_view after, const stored_page* ahead,
+            const std::function<bool(const shared_entry&)>& visit) const;
 
   // slot_table_memory.cpp
   /// Wherever it is; it is in memory then.

@@ -60,7 +60,7 @@ bool slot_table::fetch_cached(table in, std::string_view key) {
 
 /// A key that has changed since stays outdated until `flushed_` grows.
 void slot_table::take_back(const cold_source& from, table in, std::string_view key, shared_entry found) {
-  if (from.rows == stored_ && from.flushed == flushed_ && !is_outdated(in, key))
+  if (from == source() && !is_outdated(in, key))
     note_found(in, key, std::move(found));
 }
 

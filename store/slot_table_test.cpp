@@ -75,6 +75,18 @@ model rows_of(const checkpoint& state) {
   return out;
 }
 
+/// One whose rows were read ahead, some time ago, may end early; it leaves out nothing and gets on.
+void check_page(table_on_disk& stored, const scan_event& scan, const model& rows) {
+  stored.disk->unreadable = scan.ahead->source == stored.subject.source();
+  const auto page = stored.subject.scan(scan);
+  stored.disk->unreadable = false;
+  auto wanted = page_of(rows, scan.from, scan.prefix, scan.after, everything);
+  std::erase_if(wanted, [&](const entry& row) { return page.more_after && row.key > *page.more_after; });
+  REQUIRE(page.entries == wanted);
+  REQUIRE(page.entries.size() <= scan.limit);
+  REQUIRE((!page.more_after || *page.more_after >= scan.after));
+}
+
 } // namespace
 
 TEST_CASE("a slot's table does what a sorted map does, through any operations") {
@@ -96,7 +108,8 @@ TEST_CASE("a slot's table does what a sorted map does, through any operations") 
   auto& subject = stored.subject;
   std::pair<checkpoint, model> earlier;
   // What another thread has read or found missing, and tells after whatever happens meanwhile.
-  std::vector<std::tuple<slot_table::cold_source, table, std::string, shared_entry>> under_way;
+  std::vector<std::tuple<cold_source, table, std::string, shared_entry>> under_way;
+  std::vector<scan_event> scans_ahead;
   std::size_t cold = 0;
   model expected;
   revision index = 0;
@@ -154,6 +167,10 @@ TEST_CASE("a slot's table does what a sorted map does, through any operations") 
       const auto page = subject.scan({1, in, prefix, after, limit});
       REQUIRE(page.entries == page_of(expected, in, prefix, after, limit));
       REQUIRE(page.more_after.has_value() == (page_of(expected, in, prefix, after, limit + 1).size() > limit));
+      if (auto order = subject.page_order_of({1, in, prefix, after, limit})) {
+        order->most_rows = roll(12);
+        scans_ahead.push_back({1, in, prefix, after, limit, everything, std::make_shared<stored_page>(order->read())});
+      }
       const auto frozen = subject.make_checkpoint(in, prefix);
       std::vector<entry> read;
       const auto take_one = [&](const shared_entry& row) {
@@ -184,6 +201,9 @@ TEST_CASE("a slot's table does what a sorted map does, through any operations") 
     if (roll(30) == 0)
       for (auto& [source, from, asked, row] : std::exchange(under_way, {}))
         subject.take_back(source, from, asked, std::move(row));
+    if (roll(10) == 0)
+      for (const auto& scan : std::exchange(scans_ahead, {}))
+        check_page(stored, scan, expected);
     cold += subject.cold_count();
     const auto found = subject.read(in, key);
     const auto wanted = expected.find({in, key});

@@ -9,6 +9,20 @@ namespace glocal::actors {
 row_reader::row_reader(caf::actor_config& config, std::string name)
     : runtime::observed_actor{config, "store reader", std::move(name)} {}
 
+caf::actor row_reader::spawn_for(runtime::observed_actor& parent, const std::string& name, bool is_detached) {
+  auto full_name = parent.actor_name() + "/reader/" + name;
+  return is_detached ? parent.spawn<row_reader, caf::detached + caf::linked>(std::move(full_name))
+                     : parent.spawn<row_reader, caf::linked>(std::move(full_name));
+}
+
+template <class Order>
+void row_reader::read(range_reading<Order>& wanted) try {
+  ++ranges_;
+  wanted.found = wanted.order.read();
+} catch (const store::rows_lost& lost) {
+  note_error(wanted.failure = lost.what());
+}
+
 caf::behavior row_reader::make_behavior() {
   if (getf(is_detached_flag)) {
     name_thread("store/reader");
@@ -18,6 +32,14 @@ caf::behavior row_reader::make_behavior() {
       [this](row_lookups& wanted) {
         for (auto& each : wanted.all)
           look_up(each);
+        return std::move(wanted);
+      },
+      [this](part_reading& wanted) {
+        read(wanted);
+        return std::move(wanted);
+      },
+      [this](page_reading& wanted) {
+        read(wanted);
         return std::move(wanted);
       },
   };
@@ -33,7 +55,8 @@ void row_reader::look_up(row_lookups::lookup& wanted) try {
 }
 
 runtime::state_entries row_reader::state_summary() const {
-  return {{"lookups", std::to_string(lookups_)}, {"found", std::to_string(found_)}};
+  return {
+      {"lookups", std::to_string(lookups_)}, {"found", std::to_string(found_)}, {"ranges", std::to_string(ranges_)}};
 }
 
 } // namespace glocal::actors

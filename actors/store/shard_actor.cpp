@@ -76,7 +76,10 @@ caf::behavior shard_actor::make_behavior() {
         hear(from);
       },
       [this](const messages::confirm_answer& answer) { on_confirm_answer(answer); },
-      [this](const messages::shard_tick& passed) { tick(passed.now); },
+      [this](const messages::shard_tick& passed) {
+        tick(passed.now);
+        return caf::ok_atom::value;
+      },
       [this](runtime::peer_trusted_atom, const std::string& node) { hear(node); },
       [this](runtime::peer_down_atom, const std::string& node, const std::string&) {
         auto& gone = neighbour_of(node);
@@ -384,6 +387,8 @@ void shard_actor::carry_out(held_slot& slot, store::replica_action& action) {
         } else if constexpr (std::is_same_v<kind, store::stage_action>) {
           around_.backlog->hurry();
           send(around_.engine, messages::engine_stage{std::move(what)});
+        } else if constexpr (std::is_same_v<kind, store::read_ahead_action>) {
+          read_ahead(id, what);
         } else if constexpr (std::is_same_v<kind, store::install_action>) {
           ++slot.installing;
           // What the engine was to have before it is of the state that it replaces.

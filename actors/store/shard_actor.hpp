@@ -16,9 +16,9 @@
 //
 // Cold rows that no cache has are read on other threads, while the shard goes on (shard_actor_cold_rows.cpp).
 //
-// Messages: hold_slot, shard_input, replica_input, confirm_answer, shard_tick, snapshot_slot, peer_trusted_atom (a node
-// is there) and peer_down_atom from the node; what disks and register answer (messages.hpp); row_lookups from readers.
-// Each slot has a record of its own in the inspector, `store/slot/N`.
+// Messages: hold_slot, shard_input, replica_input, confirm_answer, shard_tick (answered), snapshot_slot,
+// peer_trusted_atom (a node is there) and peer_down_atom from the node; what disks and register answer (messages.hpp);
+// row_lookups from readers. Each slot has a record of its own in the inspector, `store/slot/N`.
 
 #include "actors/store/engine_backlog.hpp"
 #include "actors/store/group_gate.hpp"
@@ -146,6 +146,8 @@ private:
   // shard_actor_cold_rows.cpp
   [[nodiscard]] bool may_park() const noexcept { return has_cold_rows_ || !parked_.empty(); }
   void take_or_park(store::slot_id id, store::replica_event&& event);
+  void read_ahead(store::slot_id id, store::scan_event&& scan);
+  void read_ahead(store::slot_id id, store::read_ahead_action& action);
   void begin_wave();
   [[nodiscard]] const caf::actor& reader(std::size_t number);
   void on_looked_up(row_lookups& done);
@@ -185,7 +187,7 @@ private:
   /// As they came; and how many each slot has among them.
   std::deque<parked_event> parked_;
   std::map<store::slot_id, std::size_t> parked_slots_;
-  std::vector<caf::actor> readers_;
+  std::map<std::size_t, caf::actor> readers_;
   std::size_t busy_readers_ = 0;
   store::timestamp wave_begun_{};
   /// Nodes that replicas here talk to.

@@ -3,6 +3,8 @@
 // stays. It decides when a replica takes them, never what it finds: a row that is cold all the same, the replica reads
 // itself.
 //
+// Scans and the parts of snapshots have readers of their own, and nothing waits behind them.
+//
 // What RocksDB or the kernel has cached the shard takes at once: through the readers a put of such a row took a node
 // half as much time again.
 
@@ -18,7 +20,9 @@ namespace {
 /// client's attempt.
 constexpr std::size_t most_readers = 16;
 constexpr std::size_t lookups_of_a_wave = 8 * most_readers;
-/// Then the shard reads by itself. If the disk hangs, the node falls silent by that, and others take its slots over.
+/// Those that follow the others by their numbers. A node sends two snapshots at a time.
+constexpr std::size_t range_readers = 4;
+/// Then the shard reads by itself. If the disk hangs, it falls silent by that, and others take its slots over.
 constexpr std::chrono::seconds wave_patience{1};
 
 bool may_wait(const store::replica_event& event) {
@@ -51,6 +55,8 @@ std::vector<store::operation_view> fetch_cached(const store::replica_event& even
 } // namespace
 
 void shard_actor::take_or_park(store::slot_id id, store::replica_event&& event) {
+  if (auto* scan = std::get_if<store::scan_event>(&event))
+    return read_ahead(id, std::move(*scan));
   if (!may_park() || !may_wait(event) || is_wave_overdue())
     return take_or_refuse(id, std::move(event));
   parked_event parked{id, std::move(event), {}};
@@ -60,6 +66,31 @@ void shard_actor::take_or_park(store::slot_id id, store::replica_event&& event) 
     return take_or_refuse(id, std::move(parked.event));
   ++parked_slots_[id];
   parked_.push_back(std::move(parked));
+}
+
+void shard_actor::read_ahead(store::slot_id id, store::scan_event&& scan) {
+  auto order = is_readable(id) ? at(id).replica.table().page_order_of(scan) : std::nullopt;
+  if (!order)
+    return take_or_refuse(id, std::move(scan));
+  request(reader(most_readers + id % range_readers), wave_patience, page_reading{std::move(*order)})
+      .then(
+          [this, id, scan](page_reading& done) mutable {
+            if (done.found)
+              scan.ahead = std::make_shared<const store::stored_page>(std::move(*done.found));
+            take_or_refuse(id, std::move(scan));
+          },
+          [this, id, scan](const caf::error&) { take_or_refuse(id, scan); });
+}
+
+/// What does not come, the replica reads itself. The part is of one replica: a later one numbers its transfers anew.
+void shard_actor::read_ahead(store::slot_id id, store::read_ahead_action& action) {
+  request(reader(most_readers + id % range_readers), wave_patience, part_reading{std::move(action.order)})
+      .then(
+          [this, id, self = at(id).replica.self(), transfer = action.transfer, part = action.part](part_reading& done) {
+            if (done.found && holds(id) && at(id).replica.self() == self)
+              take(at(id), store::part_read_event{transfer, part, std::move(*done.found)});
+          },
+          [](const caf::error&) {});
 }
 
 void shard_actor::begin_wave() {
@@ -81,12 +112,10 @@ void shard_actor::begin_wave() {
 
 /// Made when it is first needed: a store that fits its memory has none.
 const caf::actor& shard_actor::reader(std::size_t number) {
-  if (number == readers_.size()) {
-    auto name = actor_name() + "/reader/" + std::to_string(number);
-    readers_.push_back(around_.has_detached_readers ? spawn<row_reader, caf::detached + caf::linked>(std::move(name))
-                                                    : spawn<row_reader, caf::linked>(std::move(name)));
-  }
-  return readers_[number];
+  auto& out = readers_[number];
+  if (!out)
+    out = row_reader::spawn_for(*this, std::to_string(number), around_.has_detached_readers);
+  return out;
 }
 
 void shard_actor::on_looked_up(row_lookups& done) {

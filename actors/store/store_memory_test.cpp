@@ -22,6 +22,12 @@ struct small_memory : store_cluster {
 
   static std::string key(std::size_t i) { return "row" + std::to_string(i); }
   static std::string text(std::size_t i) { return std::string(value_bytes, static_cast<char>('a' + i % 26)); }
+  [[nodiscard]] std::string key_in_slot_of(const std::string& other, int skip) const {
+    const auto slot_of = [&](const std::string& its) { return store::slot_of(table::user, its, ring->slot_count()); };
+    for (int i = 0;; ++i)
+      if (auto key = "large" + std::to_string(i); slot_of(key) == slot_of(other) && skip-- == 0)
+        return key;
+  }
   std::size_t sum(const std::string& kind, const std::string& what) {
     std::size_t out = 0;
     for (const auto& each : states(kind, what))
@@ -77,6 +83,34 @@ TEST_CASE_METHOD(small_memory, "gets of cold rows are shared among readers") {
   CHECK(sum("store reader", "found") > gets.size() / 2);
   CHECK(states("store reader", "found").size() > 12);
   CHECK(sum("store shard", "parked") == 0);
+}
+
+TEST_CASE_METHOD(small_memory, "readers bring the cold rows of scans, of watches that begin, and of snapshots") {
+  // More than a frame or a part of one slot.
+  const std::string large(100'000, 'v');
+  for (int i = 0; i < 12; ++i)
+    REQUIRE(op(store::put_op{table::user, key_in_slot_of(key(0), i), large})->ok());
+  sim.advance(engine_actor::flush_after + 10s);
+  const auto ranges = sum("store reader", "ranges");
+  SECTION("a scan") {
+    const auto page = probe.scan(table::user, "row", row_count, "");
+    REQUIRE(page);
+    CHECK_FALSE(page->entries.empty());
+  }
+  SECTION("a watch") {
+    store::contract_copy copy;
+    (void)user->watch(table::user, "", [&copy](const store::watch_event& event) { copy.apply(event); });
+    sim.advance(1s);
+    CHECK(copy.rows.size() == row_count + 12);
+    CHECK(copy.last_mark() == store::watch_event::kind::live);
+  }
+  SECTION("a snapshot") {
+    kill("s2");
+    hosts.at("s2").disks.wipe();
+    start("s2");
+    await_whole(120s);
+  }
+  CHECK(sum("store reader", "ranges") > ranges);
 }
 
 TEST_CASE_METHOD(small_memory, "cold rows that a cache has, and new keys that it rules out, need no reader") {

@@ -105,11 +105,21 @@ caf::behavior store_node::make_behavior() {
   };
 }
 
+/// One tick at a time: a shard that has stood still would take all the others at once, and give up on everybody.
 void store_node::tick_shards() {
-  for (const auto& shard : shards_)
-    send(shard, messages::shard_tick{now()});
+  for (std::size_t i = 0; i < shards_.size(); ++i) {
+    if (std::exchange(pulses_[i].is_ticked, true)) {
+      pulses_[i].missed += pulses_[i].is_started ? 1 : 0;
+      continue;
+    }
+    request(shards_[i], caf::infinite, messages::shard_tick{now()})
+        .then([this, i](caf::ok_atom) { pulses_[i] = {.is_started = true}; },
+              [](const caf::error&) {}); // it has ended, and this ends with it
+  }
+  reader_ticks_ += unread_.empty() ? 0 : 1;
   release_streams();
   look_at_disk();
+  look_at_shards();
   delayed_send(this, settings_.tick, replicas_tick_atom_v);
 }
 
@@ -127,9 +137,32 @@ void store_node::look_at_disk() {
                  before.count());
 }
 
+std::chrono::seconds store_node::stall_of(std::size_t shard) const noexcept {
+  const auto waits = std::chrono::floor<std::chrono::seconds>(pulses_[shard].missed * settings_.tick);
+  return waits >= sync_meter::stalled ? waits : std::chrono::seconds{};
+}
+
+void store_node::look_at_shards() {
+  const auto before = std::exchange(shard_stall_, {});
+  for (std::size_t i = 0; i < shards_.size(); ++i)
+    shard_stall_ = std::max(shard_stall_, stall_of(i));
+  if (before.count() == 0 && shard_stall_.count() > 0)
+    spdlog::warn("a shard stands still, for {} s so far; other nodes take its slots over where they can. Where rows "
+                 "are cold it most likely waits to read one: look at the disk",
+                 shard_stall_.count());
+  else if (before.count() > 0 && shard_stall_.count() == 0)
+    spdlog::warn("the shard goes on, after {} s or a little more; `glocal store rebalance` brings back the slots that "
+                 "this node was primary of",
+                 before.count());
+}
+
 std::string store_node::disk_state() const {
   if (!failure_.empty())
     return "failed: " + failure_;
+  if (shard_stall_ > stall_)
+    return "stalled for " + std::to_string(shard_stall_.count()) + " s in a shard";
+  if (reader_stall() > stall_)
+    return "stalled for " + std::to_string(reader_stall().count()) + " s in a read";
   if (stall_.count() == 0)
     return "ok";
   return "stalled for " + std::to_string(stall_.count()) + (backlog_->full() ? " s behind RocksDB" : " s");
@@ -173,7 +206,7 @@ store_node::answer store_node::on_batch(byte_view body) {
           event.leases.push_back(*grant);
     }
     count(joined.kinds[i]);
-    if (!holds(slot)) {
+    if (!answers(slot)) {
       joined.answer.faults.push_back(
           {slot, store_error::unavailable, views_[slot] ? views_[slot]->view.primary.node.text() : store::node_name{}});
       continue;
@@ -223,7 +256,8 @@ store_node::answer store_node::on_lease(byte_view body) {
   for (const auto slot : slots_)
     if (serves(slot))
       joined.slots.insert(slot);
-  const auto holders = leases_.holders(decoded->lease);
+  auto holders = leases_.holders(decoded->lease);
+  std::erase_if(holders, [this](store::slot_id slot) { return holds(slot) && !answers(slot); });
   switch (decoded->action) {
   case store::lease_action::grant: leases_.grant(decoded->lease, decoded->ttl, now()); break;
   case store::lease_action::renew:
@@ -503,7 +537,7 @@ store::timestamp store_node::now() const {
 
 void store_node::on_exit() {
   backlog_->close();
-  log_ = engine_ = register_ = {};
+  log_ = engine_ = register_ = reader_ = {};
   shards_.clear();
   batches_.clear();
   renewals_.clear();
@@ -515,7 +549,7 @@ void store_node::on_exit() {
 runtime::state_entries store_node::state_summary() const {
   std::size_t keys = 0, primaries = 0, current = 0, whole = 0;
   for (const auto& slot : states_) {
-    if (!slot)
+    if (!slot || !answers(slot->slot))
       continue;
     primaries += slot->serving;
     keys += slot->serving ? slot->keys : 0;

@@ -5,6 +5,8 @@
 // Register it under store_node_name. It spawns its log and engine (detached), its register, and its shards, among which
 // it spreads the slots that the ring places here or that its disk has; they live and die with it: when one fails, all
 // end, and the supervisor starts the node's store again from disk.
+// A shard that stands still, as it does while it reads a disk that hangs, is given nothing more: clients and watchers
+// are sent to other nodes.
 // Timers: ticks of `tick`, and one a second while there are streams or leases.
 //
 // Files: store_node.cpp; store_node_slots.cpp (what it has); store_node_watches.cpp (streams).
@@ -116,6 +118,8 @@ private:
     store::subscription_id subscription = 0;
     std::uint64_t sequence = 0;
     watch_queue waiting{};
+    /// It is among `unread_`.
+    bool awaits_reader = false;
     /// Slots that have much of the table: each is asked when what the one before had has left.
     std::vector<store_messages::slot_event> unasked{};
   };
@@ -176,6 +180,7 @@ private:
   [[nodiscard]] store::node_lease_reply lease_answer(const joined_lease& lease) const;
   void tick_shards();
   void look_at_disk();
+  void look_at_shards();
   [[nodiscard]] std::string disk_state() const;
   void walk_on(store::request_id request, walking_scan& scan);
   void end_stream(store::subscription_id id);
@@ -186,6 +191,12 @@ private:
   void release_streams();
   void flush_streams();
   void send_records(const std::string& client, watcher& to);
+  /// False when its next frame needs nothing of the disk.
+  bool await_reader(store::subscription_id id, stream& each);
+  void ask_reader();
+  void on_part_read(part_reading& done);
+  /// How long the reader has had its order, where that is too long: watches then begin at other nodes. Else 0.
+  [[nodiscard]] std::chrono::seconds reader_stall() const noexcept;
   void on_writable(const std::string& client);
   void ask_next_slot();
   /// An event for one slot; those for many are put together.
@@ -198,7 +209,14 @@ private:
   void count(const slot_meters::tally& operations);
   [[nodiscard]] store::timestamp now() const;
   [[nodiscard]] bool holds(store::slot_id slot) const noexcept { return slot < states_.size() && states_[slot]; }
-  [[nodiscard]] bool serves(store::slot_id slot) const noexcept { return holds(slot) && states_[slot]->serving; }
+  /// It is held, and its shard does not stand still: else what that said last counts for nothing, and it is not asked.
+  [[nodiscard]] bool answers(store::slot_id slot) const noexcept {
+    return holds(slot) && (shard_stall_.count() == 0 || stall_of(shard_of(slot)).count() == 0);
+  }
+  [[nodiscard]] bool serves(store::slot_id slot) const noexcept { return answers(slot) && states_[slot]->serving; }
+  [[nodiscard]] bool is_current(store::slot_id slot) const noexcept { return answers(slot) && states_[slot]->current; }
+  /// How long it has owed the answer to a tick, where that is too long; else 0.
+  [[nodiscard]] std::chrono::seconds stall_of(std::size_t shard) const noexcept;
 
   const store_node_settings settings_;
   const runtime::transport transport_;
@@ -207,8 +225,17 @@ private:
   const std::shared_ptr<group_gate> gate_ = std::make_shared<group_gate>();
   const std::shared_ptr<sync_meter> syncs_;
   const std::shared_ptr<store::epoch_count> epochs_;
-  caf::actor log_, engine_, register_;
+  caf::actor log_, engine_, register_, reader_;
   std::vector<caf::actor> shards_;
+  struct shard_pulse {
+    /// It has a tick that it has not answered yet.
+    bool is_ticked = false;
+    /// It has answered one, and so has taken in what the disk had, however long that took.
+    bool is_started = false;
+    /// Ticks that were left out since: no time passes for a process that is stopped.
+    std::int64_t missed = 0;
+  };
+  std::vector<shard_pulse> pulses_;
   /// Slots this node holds, ascending, and per slot of the ring what its shard says; none when it is only at others.
   std::vector<store::slot_id> slots_;
   std::vector<std::optional<store_messages::slot_status>> states_;
@@ -221,6 +248,8 @@ private:
   std::string failure_;
   /// How long the log had waited for disk or engine at the last tick, where that was too long; else 0.
   std::chrono::seconds stall_{};
+  /// The longest stall_of() a shard at the last tick.
+  std::chrono::seconds shard_stall_{};
   /// What the cluster has decided; null: nothing, as far as is known, which is so for certain when `is_placed_`.
   std::shared_ptr<const store::placement> placement_;
   bool is_placed_ = false;
@@ -252,6 +281,10 @@ private:
   /// Streams with slots that were not asked yet, and the one such slot whose answer is waited for.
   std::set<store::subscription_id> beginning_;
   std::optional<std::pair<store::subscription_id, store::slot_id>> asked_;
+  /// Streams that wait for cold rows; the reader has the first one's order.
+  store::few_queue<store::subscription_id> unread_;
+  /// Since it was given.
+  std::int64_t reader_ticks_ = 0;
   store::lease_book leases_;
   store::store_counters counters_;
 };

@@ -36,6 +36,7 @@ void store_node::start(messages::loaded_slots& loaded) {
                                   storage_.detached};
   for (std::size_t i = 0; i < shards; ++i)
     shards_.push_back(spawn<shard_actor, caf::linked>(i, around));
+  pulses_.resize(shards);
   for (auto& [slot, recovered] : loaded.slots)
     if (slot < states_.size())
       hold(slot, std::move(recovered));

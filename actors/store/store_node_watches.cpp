@@ -25,6 +25,8 @@ constexpr std::size_t burst_bytes = runtime::transport_limits{}.window_bytes / 8
 constexpr std::chrono::seconds full_for_too_long{10};
 /// No further slot is asked for its rows while streams that begin have so much to send.
 constexpr std::size_t most_beginning_bytes = std::size_t{128} << 20;
+/// A stream whose next frame the disk has not given by then is better off at another node.
+constexpr std::chrono::seconds reader_patience{3};
 constexpr std::chrono::seconds stream_tick_period{1};
 
 } // namespace
@@ -40,7 +42,7 @@ store_node::answer store_node::on_watch(const std::string& client, byte_view bod
   const auto name = std::pair{client, decoded->subscription};
   std::vector<store::slot_id> stale;
   std::ranges::copy_if(decoded->slots, std::back_inserter(stale),
-                       [this](auto slot) { return !holds(slot) || !states_[slot]->current; });
+                       [this](auto slot) { return !is_current(slot) || reader_stall().count() > 0; });
   if (!stale.empty())
     return reply({unexpected{store_error::unavailable}, std::move(stale)});
   // The same one again: its first answer was lost.
@@ -136,16 +138,10 @@ void store_node::send_records(const std::string& client, watcher& to) {
     if (at == streams_.end() || at->second.waiting.empty() || held_.contains(id))
       continue;
     auto& each = at->second;
-    std::vector<store::shared_records> records;
-    try {
-      records = each.waiting.take_frame();
-    } catch (const store::rows_lost& lost) { // the streams of replicas that are out end with the next tick
-      for (const auto& shard : shards_)
-        send(shard, store_messages::disk_failed{lost.what()});
-      each.waiting = {};
-      ++each.sequence; // a gap, whatever comes
+    if (await_reader(id, each))
       continue;
-    }
+    const auto records = each.waiting.take_frame();
+    await_reader(id, each); // while the client takes this one
     auto events = runtime::make_message(static_cast<std::uint16_t>(frame_kind::watch_events),
                                         store::encode(each.subscription, ++each.sequence, records));
     to.sent_bytes += runtime::flow_cost(events.view().size());
@@ -161,6 +157,56 @@ void store_node::send_records(const std::string& client, watcher& to) {
       runtime::when_writable(this, transport_, client);
     }
   }
+}
+
+bool store_node::await_reader(store::subscription_id id, stream& each) {
+  if (!each.waiting.unread())
+    return false;
+  if (!std::exchange(each.awaits_reader, true)) {
+    unread_.push_back(id);
+    if (unread_.size() == 1)
+      ask_reader();
+  }
+  return true;
+}
+
+/// One order at a time: none pile up at a disk that hangs.
+void store_node::ask_reader() {
+  for (; !unread_.empty(); unread_.pop_front()) {
+    const auto at = streams_.find(unread_.front());
+    auto order = at != streams_.end() ? at->second.waiting.unread() : std::nullopt;
+    if (!order)
+      continue;
+    if (!reader_)
+      reader_ = row_reader::spawn_for(*this, "watches", storage_.detached);
+    request(reader_, caf::infinite, part_reading{std::move(*order)})
+        .then([this](part_reading& done) { on_part_read(done); },
+              [](const caf::error&) {}); // it has ended, and this ends with it
+    return;
+  }
+}
+
+void store_node::on_part_read(part_reading& done) {
+  const auto id = unread_.front();
+  unread_.pop_front();
+  reader_ticks_ = 0;
+  ask_reader();
+  if (!done.found) { // the streams of replicas that are out end with the next tick
+    for (const auto& shard : shards_)
+      send(shard, store_messages::disk_failed{done.failure});
+  } else if (const auto at = streams_.find(id); at != streams_.end()) {
+    auto& each = at->second;
+    each.awaits_reader = false;
+    each.waiting.take_back(std::move(*done.found));
+    watchers_.at(each.client).ready.push_back(id);
+    dirty_.insert(each.client);
+    flush_streams();
+  }
+}
+
+std::chrono::seconds store_node::reader_stall() const noexcept {
+  const auto waits = std::chrono::floor<std::chrono::seconds>(reader_ticks_ * settings_.tick);
+  return waits >= reader_patience ? waits : std::chrono::seconds{};
 }
 
 void store_node::on_taken(store::subscription_id id) {
@@ -212,7 +258,8 @@ void store_node::on_tick() {
   // goes to another node.
   std::vector<store::subscription_id> stale;
   for (const auto& [id, each] : streams_)
-    if (std::ranges::any_of(each.slots, [this](auto slot) { return !holds(slot) || !states_[slot]->current; }) ||
+    if (std::ranges::any_of(each.slots, [this](auto slot) { return !is_current(slot); }) ||
+        (each.awaits_reader && reader_stall().count() > 0) ||
         now() - watchers_.at(each.client).full_since.value_or(now()) > full_for_too_long)
       stale.push_back(id);
   std::set<std::string> clients;

@@ -5,9 +5,11 @@
 namespace glocal::actors {
 namespace {
 
-/// 128: what Cap'n Proto adds.
+/// What Cap'n Proto adds.
+constexpr std::size_t record_framing_bytes = 128;
+
 std::size_t size_of(const store::watch_record& record) noexcept {
-  return payload_bytes(record.entry) + 128;
+  return payload_bytes(record.entry) + record_framing_bytes;
 }
 
 /// The rows themselves are their table's.
@@ -35,9 +37,20 @@ void watch_queue::add(const store::shared_records& records, std::shared_ptr<cons
     beginning_bytes_ += bytes_ - before;
 }
 
+store::part_order watch_queue::unread_rows::order(std::size_t most_bytes) const {
+  return {of, next, ~std::size_t{0}, most_bytes, record_framing_bytes};
+}
+
+std::optional<store::part_order> watch_queue::unread() const {
+  const auto* rows = empty() ? nullptr : parts_.front().rows.get();
+  if (rows == nullptr || rows->ahead || rows->of->spilled == 0)
+    return std::nullopt;
+  return rows->order(frame_bytes);
+}
+
 std::vector<store::shared_records> watch_queue::take_frame() {
   std::vector<store::shared_records> out;
-  for (std::size_t taken = 0; !empty() && taken < frame_bytes;) {
+  for (std::size_t taken = 0; !empty() && taken < frame_bytes && !unread();) {
     auto& first = *parts_.begin();
     if (first.rows) {
       out.push_back(read_rows(first, taken));
@@ -61,12 +74,13 @@ std::vector<store::shared_records> watch_queue::take_frame() {
 
 store::shared_records watch_queue::read_rows(part& from, std::size_t& taken) {
   const auto slot = from.told.records.front().slot;
+  auto& rows = *from.rows;
+  const auto found = rows.ahead ? *std::exchange(rows.ahead, {}) : rows.order(frame_bytes - taken).read();
   const auto read = std::make_shared<std::vector<store::watch_record>>();
-  const bool is_all = from.rows->of->read(from.rows->next, [&](const store::shared_entry& row) {
+  for (const auto& row : found.rows)
     taken += size_of(read->emplace_back(snapshot_record(slot, row)));
-    return taken < frame_bytes;
-  });
-  if (is_all)
+  rows.next = found.end;
+  if (found.is_last)
     bytes_ -= size_of(*std::exchange(from.rows, nullptr)->of);
   return {read, *read};
 }

@@ -1,11 +1,13 @@
 #pragma once
 // The records of one stream that are still to be sent, taken in frames. Those of a large snapshot are made then, a
-// frame of them at a time: all of one slot at once kept writers waiting for a second.
+// frame of them at a time: all of one slot at once kept writers waiting for a second. It never reads the disk.
 
 #include "store/few.hpp"
+#include "store/read_ahead.hpp"
 #include "store/shared_records.hpp"
 
 #include <memory>
+#include <optional>
 #include <vector>
 
 namespace glocal::actors {
@@ -19,7 +21,11 @@ public:
 
   /// @param records, rows as of a store::publish_action. REQUIRES: there are records.
   void add(const store::shared_records& records, std::shared_ptr<const store::checkpoint> rows);
-  /// Throws store::rows_lost.
+  /// What has to come from the disk before the next frame; mostly none.
+  [[nodiscard]] std::optional<store::part_order> unread() const;
+  /// What unread() said.
+  void take_back(store::checkpoint_part read) { parts_.front().rows->ahead = std::move(read); }
+  /// REQUIRES: nothing is unread().
   [[nodiscard]] std::vector<store::shared_records> take_frame();
 
   [[nodiscard]] bool empty() const noexcept { return bytes_ == 0; }
@@ -32,7 +38,11 @@ public:
 private:
   struct unread_rows {
     std::shared_ptr<const store::checkpoint> of;
-    store::checkpoint::cursor next{};
+    store::checkpoint_part::place next{};
+    /// From `next` on.
+    std::optional<store::checkpoint_part> ahead{};
+
+    [[nodiscard]] store::part_order order(std::size_t most_bytes) const;
   };
   struct part {
     store::shared_records told;

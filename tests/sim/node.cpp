@@ -283,6 +283,14 @@ void node::carry_out(store::replica_action& action) {
       return store::staged_event{id, last ? disk_.staged_rows() : nullptr};
     };
     write(std::move(*part), staged);
+  } else if (auto* ahead = std::get_if<store::read_ahead_action>(&action)) {
+    // Before the answer to the part before it, or after it; now and then when the replica has read it itself, or never.
+    if (world_.rolls.below(16) == 0)
+      return;
+    const auto longest = world_.rolls.below(8) == 0 ? duration{200'000} : duration{5'000};
+    world_.time.after(world_.rolls.between(duration{0}, longest), if_alive([this, asked = std::move(*ahead)] {
+                        feed(store::part_read_event{asked.transfer, asked.part, asked.order.read()});
+                      }));
   } else if (auto* installed = std::get_if<store::install_action>(&action)) {
     const auto id = installed->write;
     if (const auto next = world_.must.committed_at(installed->at.index + 1); next && disk_.holds(*next))

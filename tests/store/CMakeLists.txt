@@ -5,7 +5,7 @@ glocal_library(glocal_store_processes
 target_precompile_headers(glocal_store_processes REUSE_FROM glocal_caf_pch)
 
 glocal_library(glocal_store_workload
-  SOURCES checked_load.cpp workload.cpp
+  SOURCES checked_load.cpp key_count.cpp workload.cpp
   LINKS glocal_store_processes glocal_sim_world)
 target_precompile_headers(glocal_store_workload REUSE_FROM glocal_caf_pch)
 

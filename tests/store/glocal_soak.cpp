@@ -73,7 +73,7 @@ public:
         load.await_progress(plan_.calm, patience);
     }
     auto out = load.end(patience);
-    if (plan_.cold)
+    if (plan_.cold && out.violations.empty())
       check_cold_rows();
     return out;
   }
@@ -139,10 +139,7 @@ private:
   std::string hang(const workload& load) {
     const auto node = victim();
     cluster_.hang_disk(node);
-    cluster_.await(patience, name(node) + " does not miss its disk", [&] {
-      // One that has to read a cold row says nothing at all any more.
-      return cluster_.is_stalled(node) || (plan_.cold && cluster_.is_left_out(node));
-    });
+    cluster_.await(patience, name(node) + " does not miss its disk", [&] { return cluster_.is_stalled(node); });
     load.await_progress(progress_in_fault, patience);
     cluster_.mend_disk(node);
     return name(node) + "'s disk hung";

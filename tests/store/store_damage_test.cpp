@@ -3,6 +3,7 @@
 
 #include "store/rocksdb_engine_tables_test.hpp"
 #include "tests/etcd/etcd_cluster.hpp"
+#include "tests/store/key_count.hpp"
 #include "tests/store/workload.hpp"
 
 #include <catch2/catch.hpp>
@@ -97,8 +98,8 @@ TEST_CASE("a node whose disk hangs says so, all slots go on without it, and it i
   cluster.hang_disk(victim);
   for (int row = 0; row < 160; ++row) // some of each slot
     REQUIRE(cluster.post(victim, "put",
-                         R"({"timeout_ms": 9000, "repeat": true, "table": "user", "value": "v", "key": ")" + std::to_string(row) +
-                             R"("})") == 200);
+                         R"({"timeout_ms": 9000, "repeat": true, "table": "user", "value": "v", "key": ")" +
+                             std::to_string(row) + R"("})") == 200);
   cluster.await(patience, "it is not left out", [&] { return cluster.is_left_out(victim); });
   cluster.await(patience, "nothing is said", [&] {
     return cluster.is_stalled(victim) && cluster.words_of(victim).find("waits for its disk") != std::string::npos;
@@ -131,22 +132,53 @@ TEST_CASE("a node whose engine alone hangs says so, takes no more than its backl
   end_and_check(load);
 }
 
-TEST_CASE("cold rows that a node's disk does not give are read at the others") {
-  constexpr std::size_t victim = 1;
+TEST_CASE("cold rows that a node's disk does not give are read at the others, and it says so") {
   store_processes cluster{{.program = GLOCALD, .memory_mib = memory_mib, .failing_disk = FAILING_DISK}};
   cluster.await_whole(patience);
-  constexpr int rows = 400;
+  constexpr std::size_t rows = 400, news = 100;
   fill_engines(cluster, 0, 1, rows);
-  cluster.await(patience, "all rows stay in memory", [&] { return cluster.memory_bytes(victim) <= memory_mib << 20; });
-  const auto epochs = cluster.epochs();
-  cluster.break_disk(victim, ETIMEDOUT, ".sst");
-  for (int row = 0; row < rows; ++row)
-    REQUIRE(cluster.post(0, "batch",
-                         R"({"timeout_ms": 9000, "operations": [{"operation": "get", "table": "user", "key": ")" +
-                             std::to_string(row) + R"("}]})") == 200);
-  cluster.mend_disk(victim);
-  cluster.await_whole(patience);
-  CHECK(cluster.epochs() > epochs);
+  const auto while_it_hangs = [&](std::size_t victim, const auto& what) {
+    cluster.await(patience, "all rows stay in memory",
+                  [&] { return cluster.memory_bytes(victim) <= memory_mib << 20; });
+    cluster.break_disk(victim, ETIMEDOUT, ".sst");
+    what();
+    cluster.mend_disk(victim);
+    cluster.await_whole(patience);
+    cluster.await(patience, "it still complains", [&] { return !cluster.is_stalled(victim); });
+  };
+
+  INFO("a watch that begins");
+  while_it_hangs(0, [&] {
+    const key_count watched{cluster, key_count::watch, ""};
+    cluster.await(patience, "not all rows come", [&] { return watched.is_complete(rows); });
+  });
+
+  INFO("gets, through that node itself; and a watch that it served");
+  const key_count watched{cluster, key_count::watch, "news"};
+  cluster.await(patience, "the watch is not live", [&] { return watched.is_complete(0); });
+  auto victim = busiest(cluster);
+  while_it_hangs(victim, [&] {
+    for (std::size_t row = 0; row < rows; ++row)
+      REQUIRE(cluster.post(victim, "batch",
+                           R"({"timeout_ms": 10000, "operations": [{"operation": "get", "table": "user", "key": ")" +
+                               std::to_string(row) + R"("}]})") == 200);
+    cluster.await(patience, "nothing is said", [&] {
+      return cluster.is_stalled(victim) && cluster.words_of(victim).find("a shard stands still") != std::string::npos;
+    });
+    CHECK(cluster.primaries(victim) == 0);
+    for (std::size_t row = 0; row < news; ++row)
+      REQUIRE(cluster.post(victim, "put",
+                           R"({"timeout_ms": 10000, "repeat": true, "table": "user", "value": "v", "key": "news)" +
+                               std::to_string(row) + R"("})") == 200);
+    cluster.await(patience, "the watch misses changes", [&] { return watched.is_complete(news); });
+  });
+
+  INFO("a scan");
+  victim = busiest(cluster);
+  while_it_hangs(victim, [&] {
+    const key_count scanned{cluster, key_count::scan, ""};
+    cluster.await(patience, "not all rows come", [&] { return scanned.is_complete(rows + news); });
+  });
 }
 
 TEST_CASE("a full disk under the engine takes a node's replicas out, and it says so") {

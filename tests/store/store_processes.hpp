@@ -75,7 +75,7 @@ public:
   void drop_cache(std::size_t node) const;
   /// Why its replicas are out; empty while they are not, or when it does not answer.
   [[nodiscard]] std::string disk_failure(std::size_t node) const;
-  /// Whether it says that its log waits for disk or engine, and has for long.
+  /// Whether it says that its log or a shard waits for disk or engine, and has for long.
   [[nodiscard]] bool is_stalled(std::size_t node) const {
     return state(node, "disk", "store node").starts_with("stalled");
   }
