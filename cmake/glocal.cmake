@@ -57,19 +57,43 @@ function(glocal_alone)
   set_source_files_properties(${ARGN} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 endfunction()
 
-# glocal_test(NAME SOURCES a_test.cpp ... [LINKS lib ...] [LABEL unit|netns]): one Catch2 program, one ctest entry.
-# Unit programs are what the sanitizer builds run: target glocal_unit_tests builds them all.
+# glocal_cluster_tests(NAME ... [SECONDS n]): tests that run whole nodes as processes. Two of them at a time: they wait for
+# time-outs half of their time, and each may take gigabytes. Those that take more SECONDS begin first.
+include(ProcessorCount)
+ProcessorCount(glocal_processors)
+function(glocal_cluster_tests)
+  cmake_parse_arguments(arg "" "SECONDS" "" ${ARGN})
+  if(NOT arg_SECONDS)
+    set(arg_SECONDS 15)
+  endif()
+  math(EXPR share "${glocal_processors} / 3 + 1")
+  set_tests_properties(${arg_UNPARSED_ARGUMENTS} PROPERTIES LABELS system TIMEOUT 600 PROCESSORS ${share} COST ${arg_SECONDS})
+endfunction()
+
+# glocal_test(NAME SOURCES a_test.cpp ... [LINKS lib ...] [LABEL unit|netns] [THREADS cases] [SECONDS n]): one Catch2
+# program, one ctest entry. Unit programs are what AddressSanitizer's build runs: target glocal_unit_tests builds them all.
+# ThreadSanitizer's runs the cases that THREADS names, as Catch2 does ("*", "[threads]"): glocal_thread_tests, label threads.
 add_custom_target(glocal_unit_tests)
+add_custom_target(glocal_thread_tests)
 function(glocal_test name)
-  cmake_parse_arguments(arg "" "LABEL" "SOURCES;LINKS" ${ARGN})
+  cmake_parse_arguments(arg "" "LABEL;THREADS;SECONDS" "SOURCES;LINKS" ${ARGN})
   if(NOT arg_LABEL)
     set(arg_LABEL unit)
   endif()
   add_executable(${name} ${arg_SOURCES})
   target_link_libraries(${name} PRIVATE ${arg_LINKS} glocal_test_main glocal_flags)
   set_target_properties(${name} PROPERTIES UNITY_BUILD ${GLOCAL_UNITY})
-  add_test(NAME ${name} COMMAND ${name})
-  set_tests_properties(${name} PROPERTIES LABELS ${arg_LABEL} TIMEOUT 300)
+  if(arg_THREADS AND GLOCAL_SANITIZE STREQUAL thread)
+    add_test(NAME ${name} COMMAND ${name} --warn NoTests ${arg_THREADS})
+    add_dependencies(glocal_thread_tests ${name})
+    set(arg_LABEL threads)
+  else()
+    add_test(NAME ${name} COMMAND ${name})
+  endif()
+  set_tests_properties(${name} PROPERTIES LABELS ${arg_LABEL} TIMEOUT 600)
+  if(arg_SECONDS)
+    set_tests_properties(${name} PROPERTIES COST ${arg_SECONDS})
+  endif()
   if(arg_LABEL STREQUAL unit)
     add_dependencies(glocal_unit_tests ${name})
   endif()

@@ -17,7 +17,10 @@ glocal_fuzzer(tls_session_fuzz SOURCES tls_session_fuzz.cpp LINKS glocal_tls)
 glocal_library(glocal_frames
   SOURCES frame.cpp outbox.cpp shared_counter.cpp suspicion.cpp
   LINKS glocal_base CAF::core)
-glocal_test(frames_test SOURCES flow_control_test.cpp outbox_test.cpp run_queue_test.cpp shared_counter_test.cpp LINKS glocal_frames)
+glocal_test(frames_test
+  THREADS "*"
+  SOURCES flow_control_test.cpp outbox_test.cpp run_queue_test.cpp shared_counter_test.cpp
+  LINKS glocal_frames)
 
 glocal_library(glocal_runtime
   SOURCES after_sockets.cpp dead_letters.cpp directory.cpp envelope_codec.cpp errors.cpp in_memory_network.cpp

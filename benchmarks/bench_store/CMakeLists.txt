@@ -16,4 +16,5 @@ add_test(NAME store_upkeep COMMAND bench_store --upkeep 300000 --slots 8 --nodes
 # The same with four times the rows that memory holds. A node has 145 to 240 MiB; with all its rows in memory, 345 and more.
 add_test(NAME store_upkeep_cold
          COMMAND bench_store --upkeep 300000 --value-bytes 800 --memory 64 --most-memory 320 --slots 8 --nodes 4 --rate 2000 --keys 1000)
-set_tests_properties(store_upkeep store_upkeep_cold PROPERTIES LABELS system TIMEOUT 400 RUN_SERIAL TRUE)
+glocal_cluster_tests(store_upkeep SECONDS 30)
+glocal_cluster_tests(store_upkeep_cold SECONDS 110)

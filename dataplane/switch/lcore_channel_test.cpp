@@ -31,7 +31,7 @@ private:
 
 } // namespace
 
-TEST_CASE("agent and switch on two threads lose no command, no packet-in and no wake-up") {
+TEST_CASE("agent and switch on two threads lose no command, no packet-in and no wake-up", "[threads]") {
   constexpr std::uint16_t total = 2000;
   constexpr std::uint64_t most_outstanding = 4;
   bell for_agent, for_switch;

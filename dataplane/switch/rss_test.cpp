@@ -189,7 +189,8 @@ TEST_CASE("what lcores count is added up, histograms bucket by bucket") {
     CHECK(sum.setup_latency.quantile(quantile) == wanted.quantile(quantile));
 }
 
-TEST_CASE("lcores on threads are one switch: each flow is asked about once, wherever its packets come in") {
+TEST_CASE("lcores on threads are one switch: each flow is asked about once, wherever its packets come in",
+          "[threads]") {
   constexpr std::size_t count = 2;
   constexpr int connections = 400;
   lcore_bench edge{count};

@@ -15,7 +15,7 @@ glocal_test(store_processes_test
   LINKS glocal_store_workload)
 target_compile_definitions(store_processes_test PRIVATE GLOCALD="$<TARGET_FILE:glocald>")
 add_dependencies(store_processes_test glocald)
-set_tests_properties(store_processes_test PROPERTIES RUN_SERIAL TRUE)
+glocal_cluster_tests(store_processes_test SECONDS 40)
 
 # Disks of real nodes that fail when a test wants it.
 add_library(glocal_failing_disk SHARED failing_disk.cpp)
@@ -27,7 +27,7 @@ glocal_test(store_damage_test
 target_compile_definitions(store_damage_test PRIVATE
   GLOCALD="$<TARGET_FILE:glocald>" FAILING_DISK="$<TARGET_FILE:glocal_failing_disk>")
 add_dependencies(store_damage_test glocald glocal_failing_disk)
-set_tests_properties(store_damage_test PROPERTIES RUN_SERIAL TRUE)
+glocal_cluster_tests(store_damage_test SECONDS 90)
 
 add_executable(glocal-soak glocal_soak.cpp)
 target_link_libraries(glocal-soak PRIVATE glocal_store_workload CLI11::CLI11 glocal_flags)
@@ -39,4 +39,4 @@ add_dependencies(glocal-soak glocald glocal_failing_disk)
 add_test(NAME store_soak_3 COMMAND glocal-soak --nodes 3 --seconds 60)
 add_test(NAME store_soak_5 COMMAND glocal-soak --nodes 5 --seconds 60)
 add_test(NAME store_soak_cold COMMAND glocal-soak --cold --operations 50000 --calm 2000)
-set_tests_properties(store_soak_3 store_soak_5 store_soak_cold PROPERTIES LABELS system TIMEOUT 400 RUN_SERIAL TRUE)
+glocal_cluster_tests(store_soak_3 store_soak_5 store_soak_cold SECONDS 60)

@@ -1,8 +1,8 @@
-# Whole clusters on this machine, in run directories of their own. One at a time: they share its two cores.
+# Whole clusters on this machine, in run directories of their own.
 function(glocal_system_test name)
   add_test(NAME system_${name} COMMAND /usr/bin/python3 ${ARGN})
-  set_tests_properties(system_${name} PROPERTIES LABELS system TIMEOUT 300 RUN_SERIAL TRUE
-    ENVIRONMENT "GLOCAL_BUILD=${CMAKE_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
+  glocal_cluster_tests(system_${name})
+  set_tests_properties(system_${name} PROPERTIES ENVIRONMENT "GLOCAL_BUILD=${CMAKE_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
 endfunction()
 glocal_system_test(figure3 ${CMAKE_SOURCE_DIR}/scripts/demo.d/figure3.py --isolated)
 glocal_system_test(store_loss ${CMAKE_CURRENT_SOURCE_DIR}/store_loss.py)

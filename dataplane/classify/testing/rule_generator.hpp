@@ -15,12 +15,6 @@ inline constexpr bool sanitized = true;
 #else
 inline constexpr bool sanitized = false;
 #endif
-/// What one thread does alone is AddressSanitizer's to look at.
-#if defined(__SANITIZE_THREAD__)
-inline constexpr bool looks_for_races = true;
-#else
-inline constexpr bool looks_for_races = false;
-#endif
 
 /// Values few enough that rules overlap heavily and packets sit on their edges.
 class rule_generator {
