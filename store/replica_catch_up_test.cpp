@@ -173,6 +173,45 @@ TEST_CASE("a snapshot stays in memory as far as that has room, and is the same s
   CHECK(found == 50);
 }
 
+TEST_CASE("a snapshot of cold rows is the same whenever its parts are read ahead") {
+  group subject{3, short_memory()};
+  leave_c_behind(subject);
+  auto& a = *subject.replicas.at("a");
+  subject.feed("a", flushed_event{a.applied().index, a.table().index()});
+  a.trim(0);
+  REQUIRE(a.table().cold_count() == 50);
+  subject.silent = {};
+  subject.far = "c";
+  std::function<void()> tell = [] {};
+  auto patience = 1s;
+  SECTION("never: the primary reads them with its heartbeats") {
+    patience = 5s;
+  }
+  SECTION("in time") {
+    tell = [&] {
+      for (auto& part : std::exchange(subject.parts_read, {}))
+        subject.feed("a", std::move(part));
+    };
+  }
+  SECTION("again and again, the oldest last, while its receiver restarts") {
+    subject.restart_at_part = 3;
+    patience = 2s;
+    tell = [&] {
+      for (auto i = subject.parts_read.size(); i-- > 0;)
+        subject.feed("a", subject.parts_read[i]);
+    };
+  }
+  for (auto waited = 0ms; subject.snapshots == 0; waited += 20ms) {
+    REQUIRE(waited < patience);
+    subject.run(20ms);
+    tell();
+  }
+  std::size_t found = 0;
+  subject.replicas.at("c")->table().scan(table::paths, "k", {}, [&](const shared_entry&) { return ++found > 0; });
+  CHECK(found == 50);
+  CHECK(subject.staged_parts < 35); // two rows a part
+}
+
 TEST_CASE("no more of a snapshot comes than the engine has taken") {
   group subject{3, short_memory()};
   leave_c_behind(subject);

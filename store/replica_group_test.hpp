@@ -26,8 +26,10 @@ public:
   void add(std::size_t number) {
     const node_name name(1, static_cast<char>('a' + number));
     epochs[name] = std::make_shared<epoch_count>(1000 * ++lives_);
+    recovered_slot empty;
+    empty.state.image.stored = disks[name].rows(0);
     replicas[name] =
-        std::make_unique<replica>(slot_id{0}, member{name, 1}, options_, recovered_slot{}, epochs.at(name), turns);
+        std::make_unique<replica>(slot_id{0}, member{name, 1}, options_, std::move(empty), epochs.at(name), turns);
   }
   void place(const std::vector<node_name>& desired) {
     for (auto& [name, each] : replicas)
@@ -82,7 +84,7 @@ public:
   std::map<node_name, std::unique_ptr<replica>> replicas;
   std::map<node_name, std::shared_ptr<epoch_count>> epochs;
   std::shared_ptr<catch_up_turns> turns = std::make_shared<catch_up_turns>(1);
-  /// They have snapshots, and nothing else.
+  /// They have rows and no log; nothing is recovered from them.
   std::map<node_name, memory_engine> disks;
   memory_register config;
   request_id last_request = 0;
@@ -90,6 +92,8 @@ public:
   std::map<request_id, store_error> refusals;
   std::map<request_id, std::optional<node_name>> redirects;
   std::vector<watch_record> records;
+  /// What was to be read ahead; it is the test that tells a replica.
+  std::vector<part_read_event> parts_read;
   /// The number of what each node gave its disk last.
   std::map<node_name, std::uint64_t> last_writes;
   std::size_t snapshots = 0, staged_parts = 0, messages = 0, most_leases_in_a_part = 0;
@@ -132,17 +136,15 @@ private:
     if (std::find(slow.begin(), slow.end(), by) == slow.end())
       todo_.emplace_back([this, by, done] { feed(by, done); });
   }
-  void carry_out(const node_name& by, read_ahead_action& action) {
-    todo_.emplace_back([this, by, action] {
-      feed(by, part_read_event{action.transfer, action.part, action.order.read()});
-    });
+  void carry_out(const node_name&, read_ahead_action& action) {
+    parts_read.push_back({action.transfer, action.part, action.order.read()});
   }
   void carry_out(const node_name& by, install_action& action) {
     (void)disks[by].adopt(0);
     ++snapshots;
     written(by, action.write);
   }
-  void carry_out(const node_name&, apply_action&) {}
+  void carry_out(const node_name& by, apply_action& action) { (void)disks[by].apply({&action.write, 1}); }
   void carry_out(const node_name&, release_action&) {}
   void carry_out(const node_name& by, confirm_action& action) {
     for (const auto& [name, count] : epochs)

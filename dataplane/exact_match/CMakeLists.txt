@@ -3,5 +3,6 @@ glocal_library(glocal_exact_match
   LINKS glocal_classify glocal_base)
 
 glocal_test(exact_match_test
+  THREADS "[threads]"
   SOURCES match_table_test.cpp timing_wheel_test.cpp
   LINKS glocal_exact_match)

@@ -151,7 +151,7 @@ TEST_CASE("keys that differ in one bit of any field are told apart") {
     CHECK(table.find(keys[i]).value == i);
 }
 
-TEST_CASE("readers on other threads never miss a key that stays, and never see a foreign value") {
+TEST_CASE("readers on other threads never miss a key that stays, and never see a foreign value", "[threads]") {
   // Nearly full, so that the writer's inserts displace the keys that stay.
   constexpr std::uint32_t stay = 600, come_and_go = 200;
   match_table table{stay + come_and_go, 5};

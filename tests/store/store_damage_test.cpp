@@ -111,6 +111,25 @@ TEST_CASE("a node whose disk hangs says so, all slots go on without it, and it i
   end_and_check(load);
 }
 
+TEST_CASE("writes over HTTP whose primary resigns are sent again only when they ask for it") {
+  store_processes cluster{{.program = GLOCALD, .failing_disk = FAILING_DISK}};
+  cluster.await_whole(patience);
+  std::string puts;
+  for (int row = 0; row < 160; ++row) // some of each slot
+    puts += std::string{row == 0 ? "" : ","} + R"({"operation": "put", "table": "user", "value": "v", "key": ")" +
+            std::to_string(row) + R"("})";
+  for (const bool repeat : {false, true}) {
+    const auto victim = cluster.primaries(1) > cluster.primaries(2) ? 1 : 2; // the first one has the register
+    REQUIRE(cluster.primaries(victim) > 0);
+    cluster.hang_disk(victim);
+    CHECK(cluster.post(0, "batch",
+                       std::string{repeat ? R"({"repeat": true, )" : "{"} + R"("timeout_ms": 10000, "operations": [)" +
+                           puts + "]}") == (repeat ? 200 : 504));
+    cluster.mend_disk(victim);
+    cluster.await_whole(patience);
+  }
+}
+
 TEST_CASE("a node whose engine alone hangs says so, takes no more than its backlog has room for, and comes back") {
   constexpr std::size_t victim = 1;
   store_processes cluster{{.program = GLOCALD, .memory_mib = memory_mib, .failing_disk = FAILING_DISK}};
@@ -147,12 +166,6 @@ TEST_CASE("cold rows that a node's disk does not give are read at the others, an
     cluster.await(patience, "it still complains", [&] { return !cluster.is_stalled(victim); });
   };
 
-  INFO("a watch that begins");
-  while_it_hangs(0, [&] {
-    const key_count watched{cluster, key_count::watch, ""};
-    cluster.await(patience, "not all rows come", [&] { return watched.is_complete(rows); });
-  });
-
   INFO("gets, through that node itself; and a watch that it served");
   const key_count watched{cluster, key_count::watch, "news"};
   cluster.await(patience, "the watch is not live", [&] { return watched.is_complete(0); });
@@ -171,6 +184,14 @@ TEST_CASE("cold rows that a node's disk does not give are read at the others, an
                            R"({"timeout_ms": 10000, "repeat": true, "table": "user", "value": "v", "key": "news)" +
                                std::to_string(row) + R"("})") == 200);
     cluster.await(patience, "the watch misses changes", [&] { return watched.is_complete(news); });
+  });
+
+  INFO("a watch that begins");
+  victim = (victim + 1) % cluster.size(); // the client has not learnt to avoid that one
+  while_it_hangs(victim, [&] {
+    const key_count all{cluster, key_count::watch, ""};
+    cluster.await(patience, "not all rows come", [&] { return all.is_complete(rows + news); });
+    CHECK(cluster.is_stalled(victim));
   });
 
   INFO("a scan");
