@@ -29,7 +29,7 @@ store_error fault_of(const reply& got) {
   if (got.status == 0)
     return got.may_have_happened ? store_error::timeout : store_error::unavailable;
   if (got.status == 429)
-    return store_error::overloaded;
+    return got.may_have_happened ? store_error::timeout : store_error::overloaded;
   return got.status == etcd_client::too_large ? store_error::too_large : store_error::invalid;
 }
 

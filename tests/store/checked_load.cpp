@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <charconv>
+#include <iterator>
+#include <utility>
 
 namespace glocal::test {
 
@@ -10,6 +12,9 @@ using sim::operation;
 namespace {
 
 constexpr auto table = store::table::paths;
+/// Operations between two pages of the scan, and rows of one: fewer than there are, so that it is continued.
+constexpr std::size_t between_pages = 100, page_rows = 40;
+constexpr std::chrono::seconds watch_patience{30};
 
 } // namespace
 
@@ -19,9 +24,13 @@ checked_load::checked_load(caf::actor_config& config, caf::actor client, const o
       store_{*this, client_, {.deadline = how.deadline}}, out_{std::move(out)}, random_{how.seed}, current_(how.keys) {}
 
 caf::behavior checked_load::make_behavior() {
+  if (options_.scans_and_watches)
+    watch(copies_.front());
   for (std::uint32_t client = 0; client < options_.clients; ++client)
     go_on(client);
-  return caf::message_handler{[this](runtime::tick_atom) { ending_ = true; }}.or_else(store_.handler());
+  return caf::message_handler{[this](runtime::tick_atom) { ending_ = true; },
+                              [this](caf::get_atom, sim::duration latest) { compare_copies(latest); }}
+      .or_else(store_.handler());
 }
 
 sim::duration checked_load::now() const {
@@ -47,6 +56,8 @@ void checked_load::go_on(std::uint32_t client) {
       read_back();
     return;
   }
+  if (options_.scans_and_watches && ++begun_ % between_pages == 0)
+    scan_on();
   const auto place = random_() % current_.size();
   auto& [generation, count] = current_[place];
   if (count++ == options_.operations_per_key) {
@@ -132,6 +143,59 @@ void checked_load::answered(std::uint32_t, const std::string& key, operation don
   out_->operations[key].push_back(done);
 }
 
+void checked_load::scan_on() {
+  if (std::exchange(scan_.is_asked, true))
+    return;
+  if (scan_.continuation.empty()) {
+    scan_.began = now();
+    scan_.missed.clear();
+    for (const auto& [key, operations] : out_->operations)
+      scan_.missed.insert(scan_.missed.end(), key);
+  }
+  store_.scan(table, "k", page_rows, scan_.continuation, [this, asked = now()](const auto& page) {
+    scan_.is_asked = false;
+    if (page)
+      on_page(asked, *page);
+  });
+}
+
+void checked_load::on_page(sim::duration asked, const store::scan_page& page) {
+  ++out_->pages;
+  const auto add_get = [&](const std::string& key, sim::duration invoked, sim::value_id found) {
+    out_->operations[key].push_back({.invoked = invoked,
+                                     .returned = now(),
+                                     .known = true,
+                                     .done = true,
+                                     .found = found,
+                                     .client = static_cast<std::uint32_t>(options_.clients)});
+  };
+  for (const auto& row : page.entries) {
+    add_get(row.key, asked, number_of(row.value));
+    scan_.missed.erase(row.key);
+  }
+  scan_.continuation = page.continuation;
+  if (scan_.continuation.empty())
+    for (const auto& key : scan_.missed)
+      add_get(key, scan_.began, 0);
+}
+
+void checked_load::watch(watched_copy& into) {
+  (void)store_.watch(
+      table, "", [this, &into](const store::watch_event& event) { into.take(event, number_of(event.entry.value)); });
+}
+
+void checked_load::compare_copies(sim::duration latest) {
+  const auto differs = [&](const watched_copy& copy) { return !copy.difference(read_back_).empty(); };
+  if (now() < latest && std::ranges::any_of(copies_, differs))
+    return delayed_send(this, std::chrono::milliseconds{50}, caf::get_atom::value, latest);
+  for (const auto& copy : copies_) {
+    std::ranges::copy(copy.went_back(), std::back_inserter(out_->violations));
+    if (differs(copy))
+      out_->violations.push_back(copy.difference(read_back_));
+  }
+  quit();
+}
+
 /// What was acknowledged must still be there.
 void checked_load::read_back() {
   for (const auto& [key, operations] : out_->operations)
@@ -142,9 +206,12 @@ void checked_load::read_back() {
 
 void checked_load::read_back_next() {
   if (unread_.empty()) {
-    if (under_way_ == 0)
-      quit();
-    return;
+    if (under_way_ > 0)
+      return;
+    if (!options_.scans_and_watches)
+      return quit();
+    watch(copies_.back());
+    return compare_copies(now() + watch_patience);
   }
   const auto key = std::move(unread_.back());
   unread_.pop_back();
@@ -153,6 +220,8 @@ void checked_load::read_back_next() {
   made.invoked = now();
   store_.execute({store::get_op{table, key}}, [this, key, made](const auto& results) {
     --under_way_;
+    if (results)
+      read_back_[key] = results->front().found ? number_of(results->front().found->value) : 0;
     answered(0, key, made,
              results ? expected<store::op_result, store::store_error>{results->front()} : unexpected{results.error()});
     read_back_next();

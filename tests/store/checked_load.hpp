@@ -9,7 +9,9 @@
 #include "actors/store/actor_store.hpp"
 #include "runtime/observed.hpp"
 #include "tests/sim/history.hpp"
+#include "tests/store/watched_copy.hpp"
 
+#include <array>
 #include <atomic>
 #include <chrono>
 #include <condition_variable>
@@ -17,6 +19,7 @@
 #include <memory>
 #include <mutex>
 #include <random>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -30,7 +33,9 @@ struct load_history {
   /// Notified after each that is acknowledged, which is counted under the mutex.
   std::condition_variable progressed;
   std::mutex mutex;
-  std::size_t unknown = 0, refused = 0;
+  std::size_t unknown = 0, refused = 0, pages = 0;
+  /// What watches did wrong.
+  std::vector<std::string> violations;
   /// The longest time in which no operation of any client was acknowledged.
   std::chrono::milliseconds longest_gap{};
 };
@@ -47,6 +52,9 @@ public:
     std::uint64_t seed = 1;
     /// Of one operation.
     std::chrono::milliseconds deadline{8000};
+    /// The table is scanned meanwhile, and what a scan finds or misses counts as a get. It is watched, too, all the
+    /// time and anew at the end: both watches must come to have what is read then.
+    bool scans_and_watches = false;
   };
 
   /// Runs until it is sent tick_atom; then reads every key once more, and ends.
@@ -64,6 +72,11 @@ private:
   void execute_once(store::batch what, const store::store::batch_callback& done);
   void read_back();
   void read_back_next();
+  void scan_on();
+  void on_page(sim::duration asked, const store::scan_page& page);
+  void watch(watched_copy& into);
+  /// Ends when the watches have all, or at `latest`.
+  void compare_copies(sim::duration latest);
   [[nodiscard]] std::string text_of(sim::value_id value) const;
   [[nodiscard]] sim::value_id number_of(const std::string& text) const;
   [[nodiscard]] sim::duration now() const;
@@ -84,7 +97,16 @@ private:
   std::vector<std::pair<std::size_t, std::size_t>> current_;
   /// Keys that are yet to be read back.
   std::vector<std::string> unread_;
-  std::size_t under_way_ = 0;
+  std::map<std::string, sim::value_id> read_back_;
+  struct running_scan {
+    sim::duration began{};
+    /// Keys that were known when it began, and that it has not found so far.
+    std::set<std::string> missed;
+    std::string continuation;
+    bool is_asked = false;
+  } scan_;
+  std::array<watched_copy, 2> copies_;
+  std::size_t under_way_ = 0, begun_ = 0;
   bool ending_ = false;
 };
 

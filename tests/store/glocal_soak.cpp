@@ -50,6 +50,7 @@ public:
     how.clients = plan_.clients;
     how.keys = 3 * plan_.clients / 4;
     how.seed = plan_.seed;
+    how.scans_and_watches = true;
     if (plan_.cold) {
       // Each node has twice what fits. A key is wanted by a few at once, and then not until it has left memory.
       const auto rows = 2 * (small_memory_mib << 20) / large_value_bytes * plan_.nodes / 3;

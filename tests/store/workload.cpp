@@ -28,7 +28,7 @@ workload::outcome workload::end(std::chrono::seconds patience) {
   if (!runtime::wait_for_end(cluster_.system(), actor_, patience))
     throw std::runtime_error{"the clients did not end within " + std::to_string(patience.count()) + " s"};
   actor_ = nullptr;
-  outcome out;
+  outcome out{.violations = history_->violations, .pages = history_->pages};
   for (const auto& [key, operations] : history_->operations) {
     ++out.keys;
     switch (sim::check_linearizable(operations)) {
@@ -47,9 +47,9 @@ workload::outcome workload::end(std::chrono::seconds patience) {
 
 std::string describe(const workload::outcome& what) {
   return std::to_string(what.operations) + " operations on " + std::to_string(what.keys) + " keys, " +
-         std::to_string(what.unknown) + " unknown, " + std::to_string(what.refused) + " refused, " +
-         std::to_string(what.undecided) + " keys undecided; longest without an answer " +
-         std::to_string(what.longest_gap.count()) + " ms";
+         (what.pages == 0 ? "" : std::to_string(what.pages) + " pages scanned, ") + std::to_string(what.unknown) +
+         " unknown, " + std::to_string(what.refused) + " refused, " + std::to_string(what.undecided) +
+         " keys undecided; longest without an answer " + std::to_string(what.longest_gap.count()) + " ms";
 }
 
 std::size_t busiest(const store_processes& cluster) {
