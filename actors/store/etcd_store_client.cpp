@@ -81,7 +81,7 @@ void etcd_store_client::execute(store::batch operations, std::chrono::millisecon
 
 caf::response_promise etcd_store_client::scan(messages::scan& request) {
   auto promise = make_response_promise();
-  store_->scan(request.from, std::move(request.prefix), request.limit, std::move(request.continuation), request.within,
+  store_->scan(request.from, std::move(request.prefix), request.limit, request.continuation, request.within,
                [promise](auto page) mutable { promise.deliver(messages::scanned{std::move(page)}); });
   return promise;
 }

@@ -15,7 +15,6 @@
 namespace glocal::node {
 
 namespace messages = actors::store_messages;
-using store::store_error;
 using namespace std::chrono_literals;
 
 namespace {

@@ -244,7 +244,7 @@ void ask_range(const std::shared_ptr<etcd_client>& client, const etcd::row_space
                std::function<void(range_outcome)> done) {
   auto body = etcd::range_request(space, what);
   client->ask("/v3/kv/range", std::move(body), within, false,
-              [&space, what = std::move(what), is_ours = std::move(is_ours), done = std::move(done)](reply got) {
+              [&space, what = std::move(what), is_ours = std::move(is_ours), done = std::move(done)](const reply& got) {
                 range_outcome out;
                 if (got.status == 200) {
                   auto found = etcd::decode_range(got.body, space, what);
@@ -275,7 +275,7 @@ struct etcd_store::running_scan {
   page_callback done;
 };
 
-void etcd_store::scan(table from, std::string prefix, std::size_t limit, std::string continuation,
+void etcd_store::scan(table from, std::string prefix, std::size_t limit, const std::string& continuation,
                       std::chrono::milliseconds within, page_callback done) {
   const auto at = decode_position(continuation);
   if (!at || at->slot != 0)
@@ -377,7 +377,7 @@ void etcd_store::renew_lease(lease_id id, std::chrono::milliseconds within, done
   const auto lease = shared_->space.to_etcd(id);
   ++counters_.calls;
   shared_->client->ask("/v3/lease/keepalive", etcd::lease_request(lease), within, false,
-                       [this, self = shared_, lease, done = std::move(done)](reply got) {
+                       [this, self = shared_, lease, done = std::move(done)](const reply& got) {
                          std::optional<store_error> fault;
                          if (got.status == 200) {
                            const auto left = etcd::decode_keepalive(got.body, lease);

@@ -56,7 +56,7 @@ public:
     execute(std::move(operations), settings_.deadline, false, std::move(done));
   }
   void scan(table from, std::string prefix, std::size_t limit, std::string continuation, page_callback done) override {
-    scan(from, std::move(prefix), limit, std::move(continuation), settings_.deadline, std::move(done));
+    scan(from, std::move(prefix), limit, continuation, settings_.deadline, std::move(done));
   }
   [[nodiscard]] watch_id watch(table of, std::string prefix, watch_callback on_event) override;
   void unwatch(watch_id id) override;
@@ -69,7 +69,7 @@ public:
   // The same within a time of the caller's.
   /// @param at_most_once a write that may have happened is not sent again, and ends with timeout.
   void execute(batch operations, std::chrono::milliseconds within, bool at_most_once, batch_callback done);
-  void scan(table from, std::string prefix, std::size_t limit, std::string continuation,
+  void scan(table from, std::string prefix, std::size_t limit, const std::string& continuation,
             std::chrono::milliseconds within, page_callback done);
   void grant_lease(lease_id id, std::chrono::milliseconds ttl, std::chrono::milliseconds within, done_callback done);
   void renew_lease(lease_id id, std::chrono::milliseconds within, done_callback done);
