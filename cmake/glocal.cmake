@@ -57,8 +57,8 @@ function(glocal_alone)
   set_source_files_properties(${ARGN} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 endfunction()
 
-# glocal_cluster_tests(NAME ... [SECONDS n]): tests that run whole nodes as processes. Two of them at a time: they wait for
-# time-outs half of their time, and each may take gigabytes. Those that take more SECONDS begin first.
+# glocal_cluster_tests(NAME ... [SECONDS n]): tests that run whole nodes as processes. Two of them at a time: they often wait for
+# time-outs, and each may take gigabytes. Those that take more SECONDS begin first.
 include(ProcessorCount)
 ProcessorCount(glocal_processors)
 function(glocal_cluster_tests)
@@ -67,7 +67,7 @@ function(glocal_cluster_tests)
     set(arg_SECONDS 15)
   endif()
   math(EXPR share "${glocal_processors} / 3 + 1")
-  set_tests_properties(${arg_UNPARSED_ARGUMENTS} PROPERTIES LABELS system TIMEOUT 600 PROCESSORS ${share} COST ${arg_SECONDS})
+  set_tests_properties(${arg_UNPARSED_ARGUMENTS} PROPERTIES LABELS system TIMEOUT 300 PROCESSORS ${share} COST ${arg_SECONDS})
 endfunction()
 
 # glocal_test(NAME SOURCES a_test.cpp ... [LINKS lib ...] [LABEL unit|netns] [THREADS cases] [SECONDS n]): one Catch2
@@ -90,7 +90,7 @@ function(glocal_test name)
   else()
     add_test(NAME ${name} COMMAND ${name})
   endif()
-  set_tests_properties(${name} PROPERTIES LABELS ${arg_LABEL} TIMEOUT 600)
+  set_tests_properties(${name} PROPERTIES LABELS ${arg_LABEL} TIMEOUT 300)
   if(arg_SECONDS)
     set_tests_properties(${name} PROPERTIES COST ${arg_SECONDS})
   endif()

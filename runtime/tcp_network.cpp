@@ -25,7 +25,7 @@ constexpr std::size_t read_bytes = std::size_t{128} << 10;
 constexpr std::size_t run_bytes = std::size_t{64} << 10;
 /// Pieces written to one connection before the others have their turn.
 constexpr int flush_rounds = 8;
-/// When no worker has come for so long, each is busy with a job that takes its time. Until one comes, the guard does.
+/// When no worker has come for so long, each is busy with a job that takes its time. The guard calls the stand-in then.
 constexpr std::chrono::milliseconds neglect_limit{100}, neglect_pause{2};
 
 } // namespace

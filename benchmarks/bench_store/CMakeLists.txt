@@ -18,3 +18,4 @@ add_test(NAME store_upkeep_cold
          COMMAND bench_store --upkeep 300000 --value-bytes 800 --memory 64 --most-memory 320 --slots 8 --nodes 4 --rate 2000 --keys 1000)
 glocal_cluster_tests(store_upkeep SECONDS 30)
 glocal_cluster_tests(store_upkeep_cold SECONDS 110)
+set_tests_properties(store_upkeep store_upkeep_cold PROPERTIES TIMEOUT 400)

@@ -8,7 +8,7 @@
 //   suspect and is opened at the next endpoint. What etcd has compacted meanwhile is told as a resync.
 // - An answer that was lost is asked for again, as store_client does: a conditional write that finds its own value
 //   succeeded, and one that finds another's, where entries are changed, does not know. Tables that are volatile are not
-//   asked again.
+//   asked again, nor are writes that are to happen at most once.
 // - Etcd's leases live whole seconds, two at least, and keep the time they were first granted.
 // Answers of another etcd cluster than the first one heard of are refused.
 // Slot and positions in watch_events: one slot, 0.
