@@ -1,5 +1,7 @@
 #include "actors/store/store_client.hpp"
 
+#include "store/repeated_write.hpp"
+
 #include <algorithm>
 #include <iterator>
 #include <set>
@@ -40,15 +42,6 @@ failed_attempt classify(const caf::error& fault) {
   case transport_errc::malformed: break;
   }
   return {store_error::invalid, true, false};
-}
-
-/// The value a conditional write wanted to be there; null for other operations.
-const std::string* wanted_value(const store::operation& op) {
-  if (const auto* put = std::get_if<store::put_if_absent_op>(&op))
-    return &put->value;
-  if (const auto* set = std::get_if<store::compare_and_set_op>(&op))
-    return &set->value;
-  return nullptr;
 }
 
 bool is_write(const store::operation& op) {
@@ -409,12 +402,11 @@ void store_client::later(std::function<void()> what) {
 
 void store_client::finish(item&& one, store::op_result result, std::size_t node) {
   routes_[one.slot].in_vain = 0;
-  const auto* wanted = wanted_value(one.op);
-  if (one.repeated && wanted != nullptr && result.code == store::op_code::conflict) {
-    if (result.found && result.found->value == *wanted && result.found->lease == lease_of(one.op))
-      result.code = store::op_code::ok; // our own first attempt won, only its answer was lost
-    else if (!is_write_once(table_of(one.op)))
-      return fail(one, store_error::timeout); // that, too, may have won, and somebody has changed it since
+  if (one.repeated) {
+    const auto outcome = outcome_of_repeated(one.op, result);
+    if (!outcome)
+      return fail(one, store_error::timeout);
+    result.code = *outcome;
   }
   if (result.code == store::op_code::no_such_lease && !one.regranted && fresh(lease_of(one.op)))
     return regrant(std::move(one), node);

@@ -8,13 +8,12 @@
 // slots may all have moved since.
 //
 // Register it under store_client_name. Bounded: beyond `max_open_operations` callers get overloaded at once.
-// Retries: a request that may or may not have happened is repeated; a conditional write that then finds exactly its own
-// value reports success, and where entries are changed, timeout if it finds another: it may have been there first. A
-// plain put or erase may happen twice so, and a put-if-absent whose row was erased in between: where that matters, ask
-// for `at_most_once`. Such writes have requests of their own, whose answers are waited for until the deadline. Volatile
-// tables are not retried: their writers repeat themselves anyway, and an old value must not overtake a newer one. Order
-// is kept per caller and store node while nothing is retried. What found a value for which the answer had no room has
-// changed nothing, and is asked again.
+// Retries: a request that may or may not have happened is repeated; what a conditional write reports then, see
+// store/repeated_write.hpp. A plain put or erase may happen twice so, and a put-if-absent whose row was erased in
+// between: where that matters, ask for `at_most_once`. Such writes have requests of their own, whose answers are waited
+// for until the deadline. Volatile tables are not retried: their writers repeat themselves anyway, and an old value
+// must not overtake a newer one. Order is kept per caller and store node while nothing is retried. What found a value
+// for which the answer had no room has changed nothing, and is asked again.
 //
 // Files: store_client.cpp; store_client_routes.cpp (where slots are); store_client_leases.cpp; store_client_scans.cpp.
 

@@ -43,6 +43,23 @@ TEST_CASE_METHOD(faulty_cluster, "a conditional write whose answer was lost is r
     CHECK(result->ok());
     CHECK(result->found->version > version);
   }
+  SECTION("erase of a version") {
+    const auto version = op(store::put_op{table::paths, key, "1"})->found->version;
+    const auto left = lose("s2", "e1", frame_kind::batch_reply, 1);
+    CHECK(op(store::erase_op{table::paths, key, version})->ok());
+    CHECK(*left == 0);
+    CHECK(op(store::erase_op{table::paths, key, version})->code == op_code::not_found);
+  }
+  SECTION("a row that was written since does not say that ours was never erased") {
+    const auto version = op(store::put_op{table::paths, key, "1"})->found->version;
+    (void)lose("s2", "e1", frame_kind::batch_reply, 1);
+    const auto erased = start_op(store::erase_op{table::paths, key, version});
+    REQUIRE(op(store::put_if_absent_op{table::paths, key, "2"})->ok());
+    sim.advance(deadline);
+    REQUIRE(*erased);
+    CHECK((**erased).error() == store_error::timeout);
+    CHECK(value(table::paths, key) == "2");
+  }
   SECTION("but another's value is another's, for good where nobody overwrites") {
     const auto flow = key_at("s2", table::flows);
     REQUIRE(op(store::put_op{table::flows, flow, "theirs"})->ok());

@@ -2,6 +2,7 @@
 
 #include "base/hash.hpp"
 #include "store/etcd/etcd_store_parts.hpp"
+#include "store/repeated_write.hpp"
 #include "store/slots.hpp"
 
 #include <algorithm>
@@ -31,15 +32,6 @@ store_error fault_of(const reply& got) {
   if (got.status == 429)
     return got.may_have_happened ? store_error::timeout : store_error::overloaded;
   return got.status == etcd_client::too_large ? store_error::too_large : store_error::invalid;
-}
-
-/// The value a conditional write wanted to be there; null for other operations.
-const std::string* wanted_value(const operation& op) {
-  if (const auto* write = std::get_if<put_if_absent_op>(&op))
-    return &write->value;
-  if (const auto* write = std::get_if<compare_and_set_op>(&op))
-    return &write->value;
-  return nullptr;
 }
 
 } // namespace
@@ -175,17 +167,10 @@ void etcd_store::land(const std::shared_ptr<flight>& landed) {
   if (landed->results) {
     for (std::size_t i = 0; i < items.size(); ++i) {
       auto& result = (*landed->results)[i];
-      const auto& op = landed->operations[i];
-      const auto* wanted = wanted_value(op);
-      if (got.may_have_happened && wanted != nullptr && result.code == op_code::conflict) {
-        if (result.found && result.found->value == *wanted && result.found->lease == lease_of(op)) {
-          result.code = op_code::ok; // an attempt before this one did it
-        } else if (!is_write_once(table_of(op))) {
-          fail(items[i], store_error::timeout);
-          continue;
-        }
-      }
-      finish(items[i], std::move(result));
+      if (const auto code = got.may_have_happened ? outcome_of_repeated(landed->operations[i], result) : result.code)
+        finish(items[i], {*code, std::move(result.found)});
+      else
+        fail(items[i], store_error::timeout);
     }
   } else if (got.status == 404 && landed->lease != 0 &&
              etcd::fault_of(got.body).find(no_such_lease_text) != std::string::npos) {
