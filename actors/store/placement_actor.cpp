@@ -102,7 +102,7 @@ void placement_actor::adopt(store::revision version, const std::string& value) {
     }
     fault_.clear();
     now_ = std::make_shared<const store::placement>(std::move(*decoded));
-    left_ = store::outlook(*now_, sight({})).size();
+    left_ = store::outlook(*now_, sight(plans() ? seen_ : views{})).size();
   }
   version_ = version;
   if (const auto node = transport_.directory->find(store_node_name))
@@ -146,7 +146,7 @@ void placement_actor::ask_views(std::vector<store::slot_id> fresh, std::function
   if (!node)
     return use({});
   request(node, views_patience, messages::views_request{std::move(fresh)})
-      .then([use](const messages::views_known& answer) { use(answer.views); }, [use](const caf::error&) { use({}); });
+      .then([this, use](const messages::views_known& answer) { use(seen_ = answer.views); }, [use](const caf::error&) { use({}); });
 }
 
 void placement_actor::plan() {

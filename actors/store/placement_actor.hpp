@@ -73,7 +73,9 @@ private:
   /// Known at all; then its version, 0 while there is no row.
   std::optional<store::revision> version_;
   std::shared_ptr<const store::placement> now_;
-  /// Slots that have to move yet, as of the last look.
+  /// What the register said at the last look.
+  views seen_;
+  /// Slots that have to move yet. Those that only get their former primary back are known to who plans.
   std::size_t left_ = 0;
   bool reading_ = false, planning_ = false, proposing_ = false, armed_ = false;
   std::string fault_;

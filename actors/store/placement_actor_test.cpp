@@ -312,6 +312,7 @@ TEST_CASE("primaries that a fail-over moved go back by rebalance, which can say 
   three.sim.advance(5s);
   CHECK(three.leads()["s1"] == 0);
   CHECK(three.steer("s2", messages::rebalance_request{}).moves == dry.moves);
+  CHECK_THAT(three.states("store placement", "to_move"), Catch::VectorContains(std::to_string(dry.moves.size())));
   three.await_settled();
   CHECK(three.leads() == before);
   CHECK(three.steer("s2", messages::rebalance_request{}).moves.empty());
