@@ -1,6 +1,7 @@
 #pragma once
 // Keys of one table that the engine was asked for a moment ago, and does not have. An operation's key is looked for
-// when it comes and again when it is applied, and RocksDB takes 5 us to say no.
+// when it comes and again when it is applied, and RocksDB takes 5 us to say no. Those that its filter has refused
+// (stored_rows::may_have) are not kept.
 //
 // Threading: none.
 

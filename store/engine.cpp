@@ -6,6 +6,14 @@
 
 namespace glocal::store {
 
+std::size_t row_bytes(const slot_write& of) noexcept {
+  std::size_t total = 0;
+  for (const auto& change : of.mutations)
+    if (const auto* put = std::get_if<put_entry>(&change))
+      total += memory_bytes(put->entry);
+  return total;
+}
+
 bool has_lapsed(const shared_entry& row, std::span<const lease_record> leases) noexcept {
   const auto its = std::ranges::lower_bound(leases, row.lease(), {}, &lease_record::id);
   return its != leases.end() && its->id == row.lease() && row.version() <= its->lapsed;

@@ -89,6 +89,9 @@ struct slot_write {
   log_position at{};
 };
 
+/// What the rows that it puts take of a node's memory.
+[[nodiscard]] std::size_t row_bytes(const slot_write& of) noexcept;
+
 /// What a slot starts from.
 struct slot_image {
   revision index = 0;
@@ -145,7 +148,7 @@ public:
   [[nodiscard]] virtual expected<void, engine_failure> stage(std::span<const slot_write> writes) = 0;
   /// Reads what is staged, and goes on to read it when it was adopted.
   [[nodiscard]] virtual std::shared_ptr<const stored_rows> staged_rows(slot_id slot) = 0;
-  /// Puts it in the place of all that `slot` holds, atomically; as durable as apply().
+  /// Puts it in the place of all that `slot` holds, atomically. That survives a loss of power when it returns.
   [[nodiscard]] virtual expected<void, engine_failure> adopt(slot_id slot) = 0;
 
   /// Which life of this disk it is: another one, and a greater one, whenever the directory was made anew.

@@ -54,6 +54,14 @@ void replace(engine& disk, const slot_write& state) {
   REQUIRE(disk.adopt(state.slot));
 }
 
+/// Of a snapshot: enough for a file.
+slot_write large_part(slot_id slot, const std::string& prefix) {
+  slot_write out{slot, 7, {}, {2, 8}};
+  for (int i = 0; i < 300; ++i)
+    out.mutations.emplace_back(put_entry{{table::flows, prefix + std::to_string(i), std::string(1000, 'v'), 7, 0}});
+  return out;
+}
+
 void check_engine(engine& disk) {
   CHECK(disk.load(1)->index == 0);
   const slot_write writes[] = {sample(1, 4), sample(2, 9)};
@@ -269,6 +277,42 @@ TEST_CASE("rocksdb_engine replaces a slot whole, and what was flushed is there a
   CHECK(*disk->has_log());
   CHECK(disk->load(1)->at == log_position{3, 9});
   CHECK(disk->load(2)->entries.size() == 4);
+}
+
+TEST_CASE("what rocksdb_engine has adopted needs no flush to outlive its process") {
+  const temporary_directory directory, after_crash;
+  const auto disk = *open_rocksdb(directory.path(), {"c", 256});
+  const auto large_parts = GENERATE(0U, 2U);
+  const slot_write before[] = {sample(1, 4), sample(2, 9)}, given_up = large_part(1, "never/");
+  REQUIRE(disk->apply(before));
+  REQUIRE(disk->stage({&given_up, 1}));
+  REQUIRE(disk->flush());
+  REQUIRE(disk->begin_staging(1));
+  for (unsigned i = 0; i < large_parts; ++i) {
+    const auto part = large_part(1, std::to_string(i) + '/');
+    REQUIRE(disk->stage({&part, 1}));
+  }
+  const slot_write last{1, 7, {put_entry{entry{table::paths, "last", "part", 7, 0}}}, {2, 8}};
+  REQUIRE(disk->stage({&last, 1}));
+  const bool adopts = GENERATE(true, false);
+  if (adopts)
+    REQUIRE(disk->adopt(1));
+  std::filesystem::copy(directory.path(), after_crash.path());
+
+  const auto restarted = *open_rocksdb(after_crash.path(), {"c", 256});
+  const auto image = *restarted->load(1);
+  CHECK(image.index == (adopts ? 7 : 4));
+  CHECK(image.entries.size() == (adopts ? large_parts * given_up.mutations.size() + 1 : 4));
+  CHECK(restarted->load(2)->entries.size() == 4);
+}
+
+TEST_CASE("snapshots of other slots are no reason to merge the files of those that have come") {
+  const temporary_directory directory;
+  const auto disk = *open_rocksdb(directory.path(), {"c", 256});
+  constexpr slot_id slots = 64;
+  for (slot_id slot = 0; slot < slots; ++slot)
+    replace(*disk, large_part(slot * 37 % slots, "a/"));
+  CHECK(tables_of(directory.path()).size() == slots);
 }
 
 TEST_CASE("a damaged table is noticed when it is read, and the failure says what to do") {

@@ -35,6 +35,9 @@ class memory_rows final : public stored_rows {
 public:
   memory_rows(std::shared_ptr<memory_disk> disk, slot_id place) : disk_{std::move(disk)}, place_{place} {}
 
+  bool may_have(table in, std::string_view key) const override {
+    return !disk_->has_filter || disk_->slots[place_].entries.contains({in, std::string{key}});
+  }
   shared_entry find(table in, std::string_view key) const override {
     const auto& rows = data().entries;
     const auto at = rows.find({in, std::string{key}});
@@ -127,6 +130,7 @@ expected<void, engine_failure> memory_engine::adopt(slot_id slot) {
   disk_->slots.erase(disk_->place_of(slot));
   if (!disk_->moved.insert(slot).second)
     disk_->moved.erase(slot);
+  ++disk_->syncs;
   return {};
 }
 

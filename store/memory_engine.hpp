@@ -35,6 +35,8 @@ struct memory_disk {
   bool unreadable = false;
   /// Set to have stored_rows::find_cached know all that can be read; else it knows nothing.
   bool is_cached = false;
+  /// Set to have stored_rows::may_have know what is there; else any key may be.
+  bool has_filter = false;
 
   [[nodiscard]] slot_id place_of(slot_id slot) const { return moved.contains(slot) ? other_place(slot) : slot; }
 

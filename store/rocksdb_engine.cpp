@@ -5,6 +5,7 @@
 #include "store/engine_rows.hpp"
 #include "store/rocksdb_engine_env.hpp"
 #include "store/rocksdb_engine_file.hpp"
+#include "store/rocksdb_engine_keys.hpp"
 #include "store/rocksdb_engine_merges.hpp"
 #include "store/rocksdb_engine_rows.hpp"
 #include "store/row_census.hpp"
@@ -60,6 +61,10 @@ constexpr int filter_bits_per_key = 10;
 constexpr std::size_t write_buffer_bytes = std::size_t{64} << 20;
 /// So many changes at once go to RocksDB as a file (rocksdb_engine_file.hpp).
 constexpr std::size_t changes_of_a_file = 4096;
+/// And so many bytes of a snapshot's rows. Less goes by RocksDB's own log, as the step that adopts them does: a flush
+/// for each snapshot made a file with keys from its slot to the very last one, and each merge then took all that had
+/// come so far.
+constexpr std::size_t staged_bytes_of_a_file = std::size_t{256} << 10;
 
 /// RocksDB's complaints, in the node's log. With a file of its own on a disk that is full, it aborts the process (7.8).
 class complaints final : public rocksdb::Logger {
@@ -88,11 +93,25 @@ std::string_view view(const rocksdb::Slice& slice) {
   return {slice.data(), slice.size()};
 }
 
+/// For what the segment log has: RocksDB's own would write it twice.
+rocksdb::WriteOptions without_log() {
+  rocksdb::WriteOptions options;
+  options.disableWAL = true;
+  return options;
+}
+
+/// A sync is also of all that went to that log before.
+rocksdb::WriteOptions with_log(bool sync) {
+  rocksdb::WriteOptions options;
+  options.sync = sync;
+  return options;
+}
+
 class rocksdb_engine final : public engine {
 public:
-  rocksdb_engine(std::shared_ptr<rocksdb::DB> db, std::shared_ptr<merge_pace> merges, std::string directory,
-                 std::uint64_t incarnation)
-      : db_{std::move(db)}, merges_{std::move(merges)}, directory_{std::move(directory)}, incarnation_{incarnation} {}
+  rocksdb_engine(open_database opened, std::string directory, std::uint64_t incarnation)
+      : db_{std::move(opened.db)}, merges_{std::move(opened.merges)}, keys_{std::move(opened.keys)},
+        directory_{std::move(directory)}, incarnation_{incarnation} {}
 
   /// Before anything else. Snapshots that were under way when the node ended go.
   expected<void, engine_failure> find_places(slot_id slot_count) {
@@ -145,13 +164,15 @@ public:
   }
 
   expected<void, engine_failure> write(std::span<const slot_write> writes, bool sync) override {
-    rocksdb::WriteOptions options;
-    options.sync = sync;
-    return write(writes, options, [this](slot_id slot) { return place_of(slot); });
+    return write(writes, with_log(sync), [this](slot_id slot) { return place_of(slot); });
   }
 
   expected<void, engine_failure> apply(std::span<const slot_write> writes, const pause& between) override {
-    return apply(writes, between, [this](slot_id slot) { return place_of(slot); });
+    const auto place = [this](slot_id slot) { return place_of(slot); };
+    std::size_t changes = 0;
+    for (const auto& each : writes)
+      changes += each.mutations.size();
+    return changes < changes_of_a_file ? write(writes, without_log(), place) : ingest(writes, between, place);
   }
 
   expected<void, engine_failure> flush() override {
@@ -168,12 +189,16 @@ public:
   expected<void, engine_failure> begin_staging(slot_id slot) override { return clear(other_place(place_of(slot))); }
 
   expected<void, engine_failure> stage(std::span<const slot_write> writes) override {
-    return apply(
-        writes, [](double) {}, [this](slot_id slot) { return other_place(place_of(slot)); });
+    const auto place = [this](slot_id slot) { return other_place(place_of(slot)); };
+    const auto at_once = [](double) {};
+    std::size_t bytes = 0;
+    for (const auto& each : writes)
+      bytes += row_bytes(each);
+    return bytes < staged_bytes_of_a_file ? write(writes, with_log(false), place) : ingest(writes, at_once, place);
   }
 
   std::shared_ptr<const stored_rows> staged_rows(slot_id slot) override {
-    return make_stored_rows(db_, merges_, other_place(place_of(slot)));
+    return make_stored_rows({db_, merges_, keys_}, other_place(place_of(slot)));
   }
 
   expected<void, engine_failure> adopt(slot_id slot) override {
@@ -184,7 +209,7 @@ public:
       move.Delete(key);
     else
       move.Put(key, {});
-    auto done = clear(place_of(slot), std::move(move));
+    auto done = clear(place_of(slot), std::move(move), true);
     if (done)
       is_moved_[slot] = !is_moved_[slot];
     return done;
@@ -212,9 +237,7 @@ public:
     std::string key = life_prefix, value;
     append_be(key, slot);
     append_be(value, count);
-    rocksdb::WriteOptions synced;
-    synced.sync = true;
-    if (const auto status = db_->Put(synced, key, value); !status.ok())
+    if (const auto status = db_->Put(with_log(true), key, value); !status.ok())
       return unexpected{failure("can't write", status)};
     return count;
   }
@@ -228,15 +251,13 @@ public:
   }
 
   expected<void, engine_failure> note_log() override {
-    rocksdb::WriteOptions synced;
-    synced.sync = true;
-    if (const auto status = db_->Put(synced, log_key, ""); !status.ok())
+    if (const auto status = db_->Put(with_log(true), log_key, ""); !status.ok())
       return unexpected{failure("can't write", status)};
     return {};
   }
 
   std::shared_ptr<const stored_rows> rows(slot_id slot) override {
-    return make_stored_rows(db_, merges_, place_of(slot));
+    return make_stored_rows({db_, merges_, keys_}, place_of(slot));
   }
 
   expected<slot_image, engine_failure> load_cold(slot_id slot) override {
@@ -258,19 +279,13 @@ public:
   }
 
 private:
-  /// The segment log is the log; RocksDB's own would write everything twice.
-  static rocksdb::WriteOptions without_log() {
-    rocksdb::WriteOptions options;
-    options.disableWAL = true;
-    return options;
-  }
-
   using placing = std::function<slot_id(slot_id)>;
 
   [[nodiscard]] slot_id place_of(slot_id slot) const noexcept { return is_moved_[slot] ? other_place(slot) : slot; }
 
   /// Atomically with `more`. What is empty is left alone: each range that was erased slows all reads for a while.
-  expected<void, engine_failure> clear(slot_id place, rocksdb::WriteBatch more = rocksdb::WriteBatch{}) {
+  expected<void, engine_failure> clear(slot_id place, rocksdb::WriteBatch more = rocksdb::WriteBatch{},
+                                       bool sync = false) {
     const auto begin = record_key(place, record_type::index);
     std::string position; // each write leaves one
     auto status = db_->Get({}, begin, &position);
@@ -278,17 +293,14 @@ private:
       more.DeleteRange(begin, record_key(static_cast<slot_id>(place + 1), record_type::index));
     else if (!status.IsNotFound())
       return unexpected{failure("can't read", status)};
-    if (more.Count() > 0 && !(status = db_->Write(without_log(), &more)).ok())
+    if (more.Count() > 0 && !(status = db_->Write(with_log(sync), &more)).ok())
       return unexpected{failure("can't write", status)};
     return {};
   }
 
-  expected<void, engine_failure> apply(std::span<const slot_write> writes, const pause& between, const placing& place) {
-    std::size_t changes = 0;
-    for (const auto& each : writes)
-      changes += each.mutations.size();
-    if (changes < changes_of_a_file)
-      return write(writes, without_log(), place);
+  /// Durable when it returns, and so is what was written before between its first key and its last.
+  expected<void, engine_failure> ingest(std::span<const slot_write> writes, const pause& between,
+                                        const placing& place) {
     const auto path = directory_ + "/next.rows";
     const auto use = merges_->has_lookups(std::chrono::steady_clock::now()) ? file_use::lookups : file_use::merge;
     auto status = write_sorted_file(*db_, path, use, writes, place, between);
@@ -299,6 +311,7 @@ private:
       status = db_->IngestExternalFile({path}, how);
     if (!status.ok())
       return unexpected{failure("can't write", status)};
+    keys_->note_written(writes);
     return {};
   }
 
@@ -325,6 +338,7 @@ private:
     }
     if (const auto status = db_->Write(options, &all); !status.ok())
       return unexpected{failure("can't write", status)};
+    keys_->note_written(writes);
     return {};
   }
 
@@ -363,6 +377,7 @@ private:
 
   std::shared_ptr<rocksdb::DB> db_;
   std::shared_ptr<merge_pace> merges_;
+  std::shared_ptr<stored_keys> keys_;
   std::string directory_;
   std::uint64_t incarnation_;
   /// By slot. rows() reads it, on any thread.
@@ -400,7 +415,7 @@ rocksdb::Options make_options(const std::filesystem::path& directory, std::size_
   options.allow_fallocate = false; // 70 MiB for each file, of which the disk is told to discard the rest at once
   options.use_direct_io_for_flush_and_compaction = takes_direct_writes(*options.env, directory);
   rocksdb::BlockBasedTableOptions table;
-  table.block_cache = rocksdb::NewLRUCache(std::max(cache_bytes, least_cache_bytes));
+  table.block_cache = rocksdb::NewLRUCache(cache_bytes);
   table.block_size = block_bytes;
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(filter_bits_per_key, false));
   // Indexes and filters in blocks, which the cache bounds: of a file itself only a list of these stays in memory.
@@ -446,6 +461,7 @@ open_rocksdb(const std::filesystem::path& directory, const engine_identity& iden
     return unexpected{
         engine_failure{"Can't make the store's directory " + directory.string() + ": " + fault.message()}};
   const auto merges = std::make_shared<merge_pace>();
+  cache_bytes = std::max(cache_bytes, least_cache_bytes);
   auto options = make_options(directory, cache_bytes);
   plan_merges(options, merges);
   rocksdb::DB* raw = nullptr;
@@ -469,7 +485,8 @@ open_rocksdb(const std::filesystem::path& directory, const engine_identity& iden
     return unexpected{engine_failure{"Can't read the store's directory " + directory.string() + ": " +
                                      lookup.ToString() + advice(lookup)}};
   }
-  auto out = std::make_unique<rocksdb_engine>(db, merges, directory.string(), incarnation);
+  const auto keys = std::make_shared<stored_keys>(db, identity.slot_count, cache_bytes / 2);
+  auto out = std::make_unique<rocksdb_engine>(open_database{db, merges, keys}, directory.string(), incarnation);
   if (const auto placed = out->find_places(identity.slot_count); !placed)
     return unexpected{placed.error()};
   if (lookup.ok() && read_be<std::uint32_t>(found) < first_with_tallies) {
@@ -481,9 +498,7 @@ open_rocksdb(const std::filesystem::path& directory, const engine_identity& iden
       return unexpected{done.error()};
   }
   if (const auto wanted = identity_text(identity, incarnation); wanted != found) {
-    rocksdb::WriteOptions synced;
-    synced.sync = true;
-    if (const auto written = db->Put(synced, format_key, wanted); !written.ok())
+    if (const auto written = db->Put(with_log(true), format_key, wanted); !written.ok())
       return unexpected{
           engine_failure{"Can't write to the store's directory " + directory.string() + ": " + written.ToString()}};
   }

@@ -10,7 +10,8 @@ namespace glocal::store {
 
 /// Opens `directory` or makes it. Refuses, with a message for the operator, a directory of another cluster, with
 /// another slot count, of a newer format, or one that another process has open.
-/// @param cache_bytes for blocks of its files, with their indexes; useful where memory does not hold all rows.
+/// @param cache_bytes for blocks of its files, with their indexes; useful where memory does not hold all rows. Half
+/// as much again may go to a filter of keys, and twice that for a while (rocksdb_engine_keys.hpp).
 [[nodiscard]] expected<std::unique_ptr<engine>, engine_failure>
 open_rocksdb(const std::filesystem::path& directory, const engine_identity& identity, std::size_t cache_bytes = 0);
 

@@ -1,6 +1,7 @@
 #include "store/rocksdb_engine_merges.hpp"
 
 #include "store/rocksdb_engine_file.hpp"
+#include "store/rocksdb_engine_keys.hpp"
 #include "store/rocksdb_engine_rows.hpp"
 #include "store/temporary_directory_test.hpp"
 
@@ -29,6 +30,9 @@ struct paced_database {
     REQUIRE(write_sorted_file(*db, path, use, writes, std::identity{}, [](double) {}).ok());
     REQUIRE(db->IngestExternalFile({path}, {}).ok());
   }
+  [[nodiscard]] std::shared_ptr<const stored_rows> rows_told_to(std::shared_ptr<merge_pace> merges) const {
+    return make_stored_rows({db, std::move(merges), std::make_shared<stored_keys>(db, 3, 0)}, 1);
+  }
 
   const temporary_directory directory;
   const std::shared_ptr<merge_pace> pace = std::make_shared<merge_pace>();
@@ -45,7 +49,7 @@ TEST_CASE_METHOD(paced_database, "merges hear of what makes them urgent") {
     }
   }
   SECTION("a lookup") {
-    CHECK_FALSE(make_stored_rows(db, pace, 1)->find(table::flows, "k"));
+    CHECK_FALSE(rows_told_to(pace)->find(table::flows, "k"));
   }
   CHECK(pace->work_between_rests({}) == merge_pace::restless);
 }
@@ -57,7 +61,7 @@ TEST_CASE_METHOD(paced_database, "a merge rests also where no row stays, and nob
     ended.emplace_back(erase_entry{table::flows, std::to_string(flow)});
   }
   add_file(begun, GENERATE(file_use::lookups, file_use::merge));
-  const auto rows = make_stored_rows(db, std::make_shared<merge_pace>(), 1);
+  const auto rows = rows_told_to(std::make_shared<merge_pace>());
   CHECK(rows->find(table::flows, "777"));
   add_file(ended);
   CHECK(pace->rests() == 0);

@@ -2,6 +2,7 @@
 
 #include "store/engine_rows.hpp"
 #include "store/rocksdb_engine_env.hpp"
+#include "store/rocksdb_engine_keys.hpp"
 
 #include <rocksdb/db.h>
 #include <rocksdb/perf_level.h>
@@ -10,6 +11,10 @@
 
 namespace glocal::store {
 namespace {
+
+/// Of a file, when a block is in no cache. A page of rows comes from a dozen files, from each too few blocks for
+/// RocksDB to begin reading ahead by itself.
+constexpr std::size_t scanned_together = std::size_t{32} << 10;
 
 /// The least key that is greater than all that begin with `prefix`. REQUIRES: it has another byte than 0xff.
 std::string end_of(std::string_view prefix) {
@@ -21,14 +26,19 @@ std::string end_of(std::string_view prefix) {
 /// Where it is of one moment only, that is kept by RocksDB as long as this lives.
 class rocksdb_rows final : public stored_rows {
 public:
-  rocksdb_rows(std::shared_ptr<rocksdb::DB> db, std::shared_ptr<merge_pace> merges, slot_id place,
-               const rocksdb::Snapshot* moment)
-      : db_{std::move(db)}, merges_{std::move(merges)}, place_{place}, moment_{moment} {}
+  rocksdb_rows(open_database of, slot_id place, const rocksdb::Snapshot* moment)
+      : db_{std::move(of.db)}, merges_{std::move(of.merges)}, keys_{std::move(of.keys)}, place_{place}, moment_{
+                                                                                                            moment} {}
   rocksdb_rows(const rocksdb_rows&) = delete;
   rocksdb_rows& operator=(const rocksdb_rows&) = delete;
   ~rocksdb_rows() override {
     if (moment_ != nullptr)
       db_->ReleaseSnapshot(moment_);
+  }
+
+  /// Of a row that has gone since its moment, the filter may know nothing.
+  bool may_have(table in, std::string_view key) const override {
+    return moment_ != nullptr || keys_->may_have(in, key);
   }
 
   shared_entry find(table in, std::string_view key) const override {
@@ -57,25 +67,24 @@ public:
     check(scan_records(
         *db_, entry_key(place_, in, prefix), entry_key(place_, in, from),
         [&](std::string_view key, std::string_view value) { return visit(row_of(in, key.substr(before_key), value)); },
-        moment_));
+        {moment_}));
   }
 
   void scan_links(const lease_link& from, const std::function<bool(revision, std::string_view)>& visit) const override {
     std::string first;
     append_link_key(first, place_, from);
     const auto prefix = std::string_view{first}.substr(0, first.size() - sizeof(revision));
-    check(scan_records(
-        *db_, prefix, first,
-        [&](std::string_view key, std::string_view value) {
-          if (key.size() != first.size())
-            throw_damaged();
-          return visit(read_be<revision>(key.substr(prefix.size())), value);
-        },
-        moment_));
+    check(scan_records(*db_, prefix, first,
+                       [&](std::string_view key, std::string_view value) {
+                         if (key.size() != first.size())
+                           throw_damaged();
+                         return visit(read_be<revision>(key.substr(prefix.size())), value);
+                       },
+                       {moment_}));
   }
 
   std::shared_ptr<const stored_rows> frozen() const override {
-    return std::make_shared<rocksdb_rows>(db_, merges_, place_, db_->GetSnapshot());
+    return std::make_shared<rocksdb_rows>(open_database{db_, merges_, keys_}, place_, db_->GetSnapshot());
   }
 
 private:
@@ -84,7 +93,10 @@ private:
     rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable); // of this thread: nobody reads what it would count
     rocksdb::ReadOptions options;
     options.snapshot = moment_;
-    return db_->Get(options, db_->DefaultColumnFamily(), entry_key(place_, in, key), &found);
+    auto status = db_->Get(options, db_->DefaultColumnFamily(), entry_key(place_, in, key), &found);
+    if (status.IsNotFound())
+      keys_->note_miss();
+    return status;
   }
 
   [[nodiscard]] shared_entry row_of(table in, std::string_view key, std::string_view record) const {
@@ -105,26 +117,28 @@ private:
 
   const std::shared_ptr<rocksdb::DB> db_;
   const std::shared_ptr<merge_pace> merges_;
+  const std::shared_ptr<stored_keys> keys_;
   const slot_id place_;
   const rocksdb::Snapshot* const moment_;
 };
 
 } // namespace
 
-std::shared_ptr<const stored_rows> make_stored_rows(std::shared_ptr<rocksdb::DB> db, std::shared_ptr<merge_pace> merges,
-                                                    slot_id place) {
-  return std::make_shared<rocksdb_rows>(std::move(db), std::move(merges), place, nullptr);
+std::shared_ptr<const stored_rows> make_stored_rows(open_database of, slot_id place) {
+  return std::make_shared<rocksdb_rows>(std::move(of), place, nullptr);
 }
 
 rocksdb::Status scan_records(rocksdb::DB& db, std::string_view prefix, std::string_view from,
                              const std::function<bool(std::string_view, std::string_view)>& visit,
-                             const rocksdb::Snapshot* moment) {
+                             const scan_options& how) {
   // Without a bound it would go through all that was erased behind the last one, in search of the next.
   const auto end = end_of(prefix);
   const rocksdb::Slice bound{end};
   rocksdb::ReadOptions options;
-  options.snapshot = moment;
+  options.snapshot = how.moment;
+  options.fill_cache = how.is_cached;
   options.iterate_upper_bound = &bound;
+  options.readahead_size = scanned_together;
   const std::unique_ptr<rocksdb::Iterator> at{db.NewIterator(options)};
   for (at->Seek(from); at->Valid() && visit(at->key().ToStringView(), at->value().ToStringView());)
     at->Next();

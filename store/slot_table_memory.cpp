@@ -39,7 +39,7 @@ bool slot_table::is_outdated(table in, std::string_view key) const {
 
 bool slot_table::is_absent(table in, std::string_view key) const {
   const auto& absent = rows_of(in).absent;
-  return absent != nullptr && absent->has(key);
+  return !stored_->may_have(in, key) || (absent != nullptr && absent->has(key));
 }
 
 const row_index::row* slot_table::find_cold(table in, std::string_view key) {

@@ -357,6 +357,19 @@ TEST_CASE_METHOD(table_on_disk, "the engine is not asked again for a key that it
   }
 }
 
+TEST_CASE_METHOD(table_on_disk, "the disk is not read for a key that the engine's filter refuses") {
+  REQUIRE(run(put_op{table::flows, "cold", "v"}).ok());
+  flush(0);
+  disk->has_filter = disk->unreadable = true;
+  CHECK(subject.may_be_cold(table::flows, "cold"));
+  CHECK(subject.fetch_cached(table::flows, "new"));
+  CHECK(run(put_if_absent_op{table::flows, "new", "v"}).ok());
+  disk->unreadable = false;
+  flush(0);
+  REQUIRE(subject.cold_count() == 2);
+  CHECK(run(put_if_absent_op{table::flows, "new", "other"}).code == op_code::conflict);
+}
+
 TEST_CASE_METHOD(table_on_disk, "a key that was absent is found when its row has come and has left memory") {
   REQUIRE(run(put_op{table::flows, "cold", "v"}).ok());
   flush(0);

@@ -32,12 +32,14 @@ struct lease_link {
   auto operator<=>(const lease_link&) const = default;
 };
 
-/// What the engine has of one slot. All but find_cached throw rows_lost, and read the disk where no cache has a block.
-/// Threading: any thread, while the engine is at work.
+/// What the engine has of one slot. All but may_have and find_cached throw rows_lost, and read the disk where no cache
+/// has a block. Threading: any thread, while the engine is at work.
 class stored_rows {
 public:
   virtual ~stored_rows() = default;
 
+  /// False: find() would find none. Cost: a look at memory, a hundredth of what that takes.
+  [[nodiscard]] virtual bool may_have(table in, std::string_view key) const = 0;
   /// None when it is not there, which mostly takes no look at the disk.
   [[nodiscard]] virtual shared_entry find(table in, std::string_view key) const = 0;
   /// What find() says, if caches know it; else nothing. It neither waits for the disk nor throws rows_lost.

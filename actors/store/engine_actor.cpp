@@ -5,6 +5,7 @@
 
 #include <caf/sec.hpp>
 
+#include <algorithm>
 #include <iterator>
 #include <thread>
 #include <utility>
@@ -61,10 +62,6 @@ caf::behavior engine_actor::make_behavior() {
       [this](const messages::engine_install& request) { install(request); },
       [this](const messages::end_life& of) { return end_life(of.slot); },
       [this](const messages::erase_slot& gone) { return erase(gone.slot); },
-      [this](flush_atom) {
-        flush_pending_ = false;
-        confirm_installs();
-      },
       [this](runtime::tick_atom) {
         tick_armed_ = false;
         flush();
@@ -127,11 +124,9 @@ void engine_actor::stage(store::stage_action& part) {
     if (const auto begun = engine_->begin_staging(slot); !begun)
       fail(begun.error().message);
   }
-  for (const auto& change : part.write.mutations)
-    if (const auto* put = std::get_if<store::put_entry>(&change)) {
-      its.bytes += memory_bytes(put->entry);
-      ++its.rows;
-    }
+  its.bytes += row_bytes(part.write);
+  its.rows += static_cast<std::size_t>(std::ranges::count_if(
+      part.write.mutations, [](const auto& change) { return std::holds_alternative<store::put_entry>(change); }));
   its.parts.push_back(std::move(part.write));
   if (part.last)
     write_staged(slot);
@@ -157,7 +152,7 @@ void engine_actor::write_staged(store::slot_id slot) {
 
 void engine_actor::install(const messages::engine_install& request) {
   backlog_->calm();
-  auto shard = caf::actor_cast<caf::actor>(current_sender());
+  const auto shard = caf::actor_cast<caf::actor>(current_sender());
   const auto staged = staging_.at(request.slot);
   forget(request.slot);
   if (!broken_.empty())
@@ -167,22 +162,8 @@ void engine_actor::install(const messages::engine_install& request) {
     return fail(done.error().message);
   }
   spdlog::info("slot {} has come as a snapshot of {} rows", request.slot, staged.rows);
-  installed_.push_back({std::move(shard), {request.slot, request.write, request.at}, staged.at});
-  // Behind what is already in the mailbox: one flush for all slots that came at once.
-  if (!std::exchange(flush_pending_, true)) {
-    backlog_->hurry();
-    send(this, flush_atom_v);
-  }
-}
-
-void engine_actor::confirm_installs() {
-  backlog_->calm();
-  if (const auto done = engine_->flush(); !done)
-    return fail(done.error().message);
-  for (const auto& [shard, installed, revision] : std::exchange(installed_, {})) {
-    send(shard, installed);
-    send(shard, messages::engine_flushed{installed.slot, installed.at.index, revision});
-  }
+  send(shard, messages::engine_installed{request.slot, request.write, request.at});
+  send(shard, messages::engine_flushed{request.slot, request.at.index, staged.at});
 }
 
 /// What waits of it is of a state that is being replaced. Other slots' changes wait on: written with each of 64
@@ -235,14 +216,11 @@ void engine_actor::fail(const std::string& why) {
   note_error(broken_);
   for (const auto& [slot, applied] : std::exchange(applied_, {}))
     send(applied.shard, messages::disk_failed{broken_});
-  for (const auto& each : std::exchange(installed_, {}))
-    send(each.shard, messages::disk_failed{broken_});
 }
 
 void engine_actor::on_exit() {
   group_.clear();
   applied_.clear();
-  installed_.clear();
   staging_.clear();
 }
 

@@ -43,7 +43,6 @@ private:
   void install(const store_messages::engine_install& request);
   caf::result<std::uint64_t> end_life(store::slot_id slot);
   caf::result<store_messages::slot_erased> erase(store::slot_id slot);
-  void confirm_installs();
   void forget(store::slot_id slot);
   void flush();
   void fail(const std::string& why);
@@ -63,12 +62,6 @@ private:
   };
   /// Since the last flush.
   std::map<store::slot_id, applied_slot> applied_;
-  struct installed_slot {
-    caf::actor shard;
-    store_messages::engine_installed told;
-    store::revision at = 0;
-  };
-  std::vector<installed_slot> installed_;
   struct staging {
     /// Parts that the engine does not have yet.
     std::vector<store::slot_write> parts{};
@@ -78,7 +71,7 @@ private:
     store::revision at = 0;
   };
   std::map<store::slot_id, staging> staging_;
-  bool flush_pending_ = false, tick_armed_ = false;
+  bool tick_armed_ = false;
   std::string broken_;
   std::uint64_t writes_ = 0, flushes_ = 0;
   histogram write_time_;

@@ -146,7 +146,8 @@ void placement_actor::ask_views(std::vector<store::slot_id> fresh, std::function
   if (!node)
     return use({});
   request(node, views_patience, messages::views_request{std::move(fresh)})
-      .then([this, use](const messages::views_known& answer) { use(seen_ = answer.views); }, [use](const caf::error&) { use({}); });
+      .then([this, use](const messages::views_known& answer) { use(seen_ = answer.views); },
+            [use](const caf::error&) { use({}); });
 }
 
 void placement_actor::plan() {
