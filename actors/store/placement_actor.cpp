@@ -10,7 +10,6 @@ namespace glocal::actors {
 
 namespace messages = store_messages;
 using store::op_code;
-using store::store_error;
 using store::table;
 
 namespace {
@@ -141,7 +140,7 @@ store::cluster_sight placement_actor::sight(const views& known) const {
   return out;
 }
 
-void placement_actor::ask_views(std::vector<store::slot_id> fresh, std::function<void(const views&)> use) {
+void placement_actor::ask_views(std::vector<store::slot_id> fresh, const std::function<void(const views&)>& use) {
   const auto node = transport_.directory->find(store_node_name);
   if (!node)
     return use({});

@@ -58,7 +58,7 @@ private:
   caf::response_promise drain(const store_messages::drain_request& asked);
   caf::response_promise rebalance(const store_messages::rebalance_request& asked);
   /// Calls `use` with what the register says of all slots; not at all when the node does not answer.
-  void ask_views(std::vector<store::slot_id> fresh, std::function<void(const views&)> use);
+  void ask_views(std::vector<store::slot_id> fresh, const std::function<void(const views&)>& use);
   [[nodiscard]] store::cluster_sight sight(const views& known) const;
   [[nodiscard]] bool plans() const;
   void arm();
