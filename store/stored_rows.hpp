@@ -38,7 +38,7 @@ class stored_rows {
 public:
   virtual ~stored_rows() = default;
 
-  /// False: find() would find none. Cost: a look at memory, a hundredth of what that takes.
+  /// False: find() would find none. Cost: a hash and a look at memory.
   [[nodiscard]] virtual bool may_have(table in, std::string_view key) const = 0;
   /// None when it is not there, which mostly takes no look at the disk.
   [[nodiscard]] virtual shared_entry find(table in, std::string_view key) const = 0;

@@ -113,7 +113,7 @@ void engine_actor::take_time(double done) {
     std::this_thread::sleep_for(engine_pace::rest);
 }
 
-/// Parts are gathered, so that most snapshots are one file. Those of all slots together take a quarter of a group.
+/// Parts are gathered, so that a snapshot makes few files. Those of all slots together take a quarter of a group.
 void engine_actor::stage(store::stage_action& part) {
   backlog_->calm();
   const auto shard = caf::actor_cast<caf::actor>(current_sender());
