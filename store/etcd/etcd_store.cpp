@@ -19,10 +19,16 @@ namespace {
 constexpr std::size_t lane_count = 4;
 /// Of one transaction: half of what an etcd takes by default, and a third of its bytes, as values go twice.
 constexpr std::size_t most_in_flight = 64, most_flight_bytes = std::size_t{256} << 10;
+/// With rows of any size their answer fits etcd_settings::max_answer_bytes.
+constexpr std::size_t most_of_large_rows = 16;
 constexpr std::string_view no_such_lease_text = "lease not found", lease_exists_text = "lease already exists";
 
 std::chrono::milliseconds left_until(timestamp deadline) {
   return std::chrono::ceil<std::chrono::milliseconds>(deadline - std::chrono::steady_clock::now());
+}
+
+bool is_get(const operation& op) noexcept {
+  return std::holds_alternative<get_op>(op);
 }
 
 /// Of a reply that is no answer to what was asked.
@@ -51,6 +57,8 @@ struct etcd_store::flight {
   std::vector<item> items;
   batch operations;
   lease_id lease = 0;
+  /// Of its items.
+  timestamp first_deadline = timestamp::max(), last_deadline = timestamp::min();
   reply got;
   std::optional<std::vector<op_result>> results;
 };
@@ -105,13 +113,9 @@ void etcd_store::pump(std::size_t lane) {
     return;
   lanes_[lane].busy = true;
   ++counters_.transactions;
-  auto deadline = timestamp::max();
-  for (const auto& one : next->items)
-    deadline = std::min(deadline, one.owner->deadline);
-  const bool once = next->items.front().at_most_once && !std::ranges::all_of(next->operations, [](const auto& op) {
-                      return std::holds_alternative<get_op>(op);
-                    });
-  shared_->client->ask("/v3/kv/txn", etcd::txn_request(shared_->space, next->operations), left_until(deadline), once,
+  const auto within = left_until(next->first_deadline);
+  const bool once = next->items.front().at_most_once && !std::ranges::all_of(next->operations, is_get);
+  shared_->client->ask("/v3/kv/txn", etcd::txn_request(shared_->space, next->operations), within, once,
                        [this, self = shared_, next](reply got) {
                          if (got.status == 200) {
                            auto results = etcd::decode_txn(got.body, self->space, next->operations);
@@ -126,7 +130,8 @@ void etcd_store::pump(std::size_t lane) {
 }
 
 /// What may be one transaction: no key is written twice, and only one lease is named, so that etcd's refusal says whose
-/// it is. Null when nothing waits.
+/// it is. It is given up with its first deadline, which costs nobody more than half of the time that is left. Null when
+/// nothing waits.
 std::shared_ptr<etcd_store::flight> etcd_store::take_flight(std::size_t lane) {
   auto& queue = lanes_[lane].queue;
   auto out = std::make_shared<flight>();
@@ -134,7 +139,7 @@ std::shared_ptr<etcd_store::flight> etcd_store::take_flight(std::size_t lane) {
   std::set<std::pair<table, std::string>> written;
   std::size_t bytes = 0;
   const auto now = std::chrono::steady_clock::now();
-  while (!queue.empty() && out->items.size() < most_in_flight) {
+  while (!queue.empty() && out->items.size() < (queue.front().goes_with_few ? most_of_large_rows : most_in_flight)) {
     auto& next = queue.front();
     if (next.owner->deadline <= now) {
       const auto late = std::move(next);
@@ -146,10 +151,17 @@ std::shared_ptr<etcd_store::flight> etcd_store::take_flight(std::size_t lane) {
     const auto lease = lease_of(next.op);
     bytes += payload_bytes(next.op);
     if (!out->items.empty() && (bytes > most_flight_bytes || (lease != 0 && out->lease != 0 && lease != out->lease) ||
-                                next.at_most_once != out->items.front().at_most_once))
+                                next.at_most_once != out->items.front().at_most_once ||
+                                next.goes_with_few != out->items.front().goes_with_few))
       break;
-    if (!std::holds_alternative<get_op>(next.op) && !written.emplace(in, key_of(next.op)).second)
+    const auto first = std::min(out->first_deadline, next.owner->deadline);
+    const auto last = std::max(out->last_deadline, next.owner->deadline);
+    if (last - first > first - now)
       break;
+    if (!is_get(next.op) && !written.emplace(in, key_of(next.op)).second)
+      break;
+    out->first_deadline = first;
+    out->last_deadline = last;
     out->lease = lease != 0 ? lease : out->lease;
     out->operations.push_back(next.op);
     out->items.push_back(std::move(next));
@@ -164,23 +176,37 @@ void etcd_store::land(const std::shared_ptr<flight>& landed) {
   const auto& got = landed->got;
   answers_ = got.status != 0;
   auto& items = landed->items;
+  for (auto& one : items)
+    one.may_have_happened |= got.may_have_happened;
+  // Those for which it says so go again, before all others. The rest stays in `items`.
+  const auto repeat = [&](const auto& is_due) {
+    const auto due = std::ranges::stable_partition(items, std::not_fn(is_due));
+    lane.queue.insert(lane.queue.begin(), std::move_iterator{due.begin()}, std::move_iterator{due.end()});
+    items.erase(due.begin(), due.end());
+  };
   if (landed->results) {
     for (std::size_t i = 0; i < items.size(); ++i) {
       auto& result = (*landed->results)[i];
-      if (const auto code = got.may_have_happened ? outcome_of_repeated(landed->operations[i], result) : result.code)
+      if (const auto code = items[i].may_have_happened ? outcome_of_repeated(items[i].op, result) : result.code)
         finish(items[i], {*code, std::move(result.found)});
       else
         fail(items[i], store_error::timeout);
     }
   } else if (got.status == 404 && landed->lease != 0 &&
              etcd::fault_of(got.body).find(no_such_lease_text) != std::string::npos) {
-    for (auto one = items.rbegin(); one != items.rend(); ++one)
-      if (lease_of(one->op) == 0)
-        lane.queue.push_front(std::move(*one)); // not tried yet
+    repeat([](const item& one) { return lease_of(one.op) == 0; });
     for (const auto& one : items)
-      if (one.owner && lease_of(one.op) != 0)
-        finish(one, {op_code::no_such_lease, {}});
+      finish(one, {op_code::no_such_lease, {}});
   } else {
+    if (got.status == etcd_client::too_large && !items.front().goes_with_few) {
+      for (auto one = items.begin(); one != items.end(); ++one) {
+        const auto overtakes = [&](const item& later) {
+          return !is_get(later.op) && table_of(later.op) == table_of(one->op) && key_of(later.op) == key_of(one->op);
+        };
+        one->goes_with_few = is_get(one->op) ? std::none_of(one, items.end(), overtakes) : !one->at_most_once;
+      }
+      repeat([](const item& one) { return one.goes_with_few; });
+    }
     for (const auto& one : items)
       fail(one, fault_of(got));
   }
@@ -207,7 +233,7 @@ void etcd_store::finish(const item& one, op_result result) {
 
 void etcd_store::fail(const item& one, store_error why) {
   if (one.owner->fault != store_error::timeout) // what is unknown stays so
-    one.owner->fault = why;
+    one.owner->fault = one.may_have_happened && !is_get(one.op) ? store_error::timeout : why;
   settle(*one.owner);
 }
 

@@ -8,7 +8,8 @@
 //   suspect and is opened at the next endpoint. What etcd has compacted meanwhile is told as a resync.
 // - An answer that was lost is asked for again, as store_client does: a conditional write that finds its own value
 //   succeeded, and one that finds another's, where entries are changed, does not know. Tables that are volatile are not
-//   asked again, nor are writes that are to happen at most once.
+//   asked again, nor are writes that are to happen at most once. An answer that is too large counts as lost, and its
+//   operations go again in smaller transactions; but no get that would find a later write.
 // - Etcd's leases live whole seconds, two at least, and keep the time they were first granted.
 // Answers of another etcd cluster than the first one heard of are refused.
 // Slot and positions in watch_events: one slot, 0.
@@ -95,6 +96,9 @@ private:
     std::size_t place = 0;
     operation op;
     bool at_most_once = false;
+    bool may_have_happened = false;
+    /// It was in a transaction whose answer was too large.
+    bool goes_with_few = false;
   };
   struct lane {
     std::deque<item> queue;

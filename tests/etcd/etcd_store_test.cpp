@@ -1,6 +1,7 @@
 #include "store/etcd/etcd_store.hpp"
 
 #include "base/base64.hpp"
+#include "store/codec.hpp"
 #include "store/contract_test.hpp"
 #include "store/etcd/row_codec.hpp"
 #include "tests/etcd/etcd_cluster.hpp"
@@ -8,6 +9,7 @@
 
 #include <condition_variable>
 #include <deque>
+#include <future>
 #include <mutex>
 #include <thread>
 
@@ -241,6 +243,7 @@ TEST_CASE("a watch goes on from a revision, which is told again") {
 TEST_CASE("an answer that is lost is asked for again, and what happened is told as far as it is known") {
   const auto lab = new_cluster();
   const auto& real = one_etcd().endpoints().front();
+  REQUIRE(etcd_store_fixture{{real}, lab}.op(get_op{table::paths, "p"})); // it is up
   const auto lost = [](auto& out) { out.status = 503; };
   // Before the answer is lost, somebody else writes there.
   const auto overtaken = [&](table in) {
@@ -257,6 +260,30 @@ TEST_CASE("an answer that is lost is asked for again, and what happened is told 
     REQUIRE(made);
     CHECK(made->ok());
     CHECK(loses.asked == 1);
+  }
+  SECTION("an erase of a version finds no row") {
+    const auto row = etcd_store_fixture{{real}, lab}.op(put_op{table::paths, "p", "v"});
+    liar loses{real, lost};
+    etcd_store_fixture fixture{{loses.endpoint(), real}, lab, 30s, false};
+    CHECK(fixture.op(erase_op{table::paths, "p", row->found->version})->ok());
+  }
+  SECTION("also where it goes a third time, as the lease of another write has ended meanwhile") {
+    constexpr lease_id lease = 7;
+    etcd_store_fixture straight{{real}, lab};
+    REQUIRE_FALSE(contract_probe{straight}.grant(lease, 60s));
+    liar loses{real, [&](auto& out) {
+                 lost(out);
+                 const auto revoke = etcd::lease_request(etcd::row_space{lab}.to_etcd(lease));
+                 httplib::Client{real}.Post("/v3/lease/revoke", revoke, "application/json");
+               }};
+    etcd_store_fixture fixture{{loses.endpoint(), real}, lab, 30s, false};
+    batch writes;
+    for (int i = 0; i < 60; ++i)
+      writes.push_back(put_if_absent_op{table::paths, std::to_string(i), "mine", i % 2 == 0 ? 0 : lease});
+    const auto results = contract_probe{fixture}.execute(writes);
+    REQUIRE(results);
+    for (std::size_t i = 0; i < writes.size(); ++i)
+      CHECK(results->at(i).code == (i % 2 == 0 ? op_code::ok : op_code::no_such_lease));
   }
   SECTION("where nothing is overwritten, another's value won") {
     liar loses{real, overtaken(table::flows)};
@@ -353,6 +380,58 @@ TEST_CASE("large values are scanned and watched in pieces that are bounded") {
   (void)fixture.subject().watch(table::user, "k", [&](const watch_event& event) { copy.apply(event); });
   fixture.run_until_idle();
   CHECK(copy.rows == truth);
+}
+
+TEST_CASE("gets that find more than one answer may have fail nobody else") {
+  etcd_store_fixture fixture{one_etcd().endpoints(), new_cluster()};
+  const std::string large(limits::value_bytes, 'v');
+  REQUIRE(fixture.op(put_op{table::user, "k", large}));
+  batch both(30, get_op{table::user, "k"});
+  for (int i = 0; i < 20; ++i) // some are in their transaction
+    both.push_back(put_if_absent_op{table::user, std::to_string(i), "v"});
+  const auto execute = [&](bool at_most_once) {
+    std::optional<batch_reply> reply;
+    fixture.etcd().execute(both, 30s, at_most_once, [&](auto results) { reply = std::move(results); });
+    fixture.run_until([&] { return reply.has_value(); });
+    return *reply;
+  };
+  SECTION("they go again") {
+    const auto results = execute(false);
+    REQUIRE(results);
+    CHECK(std::ranges::all_of(*results, &op_result::ok));
+    CHECK(results->front().found->value.size() == large.size());
+  }
+  SECTION("but no write that is to happen at most once") {
+    const auto results = execute(true);
+    CHECK((!results && results.error() == store_error::timeout));
+  }
+  SECTION("and no get that would find a later write") {
+    both.push_back(put_op{table::user, "k", "later"});
+    const auto results = execute(false);
+    CHECK((!results && results.error() == store_error::too_large));
+  }
+}
+
+TEST_CASE("a caller with little time does not take that of others") {
+  std::promise<void> has_given_up;
+  const auto given_up = has_given_up.get_future();
+  std::atomic<int> answers = 0;
+  liar slow{one_etcd().endpoints().front(), [&](auto&) {
+              if (++answers == 2) // the first one has kept the others waiting together
+                (void)given_up.wait_for(30s);
+            }};
+  etcd_store_fixture fixture{{slow.endpoint()}, new_cluster(), 30s, false};
+  std::vector<batch_reply> replies;
+  for (const auto within : {30'000ms, 300ms, 30'000ms})
+    fixture.etcd().execute({get_op{table::user, "k"}}, within, false, [&, within](auto results) {
+      if (within < 1s)
+        has_given_up.set_value();
+      else
+        replies.push_back(std::move(results));
+    });
+  fixture.run_until([&] { return replies.size() == 2 && fixture.etcd().open_operations() == 0; });
+  CHECK(replies[0]);
+  CHECK(replies[1]);
 }
 
 TEST_CASE("what a caller does to a key happens in its order, though nothing was waited for") {
