@@ -1,6 +1,7 @@
 #include "base/descriptor.hpp"
 #include "store/memory_engine.hpp"
 #include "store/rocksdb_engine.hpp"
+#include "store/rocksdb_engine_syncs_test.hpp"
 #include "store/rocksdb_engine_tables_test.hpp"
 #include "store/temporary_directory_test.hpp"
 
@@ -257,6 +258,29 @@ TEST_CASE("what rocksdb_engine finds in caches is what it has, and where a block
   }
 }
 
+TEST_CASE("rocksdb_engine reads many blocks at once for a scan") {
+  const temporary_directory directory;
+  const auto disk = *open_rocksdb(directory.path(), {"c", 256});
+  std::mt19937 dice{1};
+  slot_write many{1, 1, {}};
+  for (int i = 0; i < 10'000; ++i) {
+    std::string value(100, 0);
+    std::ranges::generate(value, [&] { return static_cast<char>(dice()); });
+    many.mutations.emplace_back(put_entry{{table::flows, std::to_string(i), value, 1, 0}});
+  }
+  REQUIRE(disk->apply({&many, 1}));
+  const auto reads_so_far = [] {
+    std::ifstream counts{"/proc/thread-self/io"};
+    std::size_t count = 0;
+    for (std::string name; counts >> name >> count && name != "syscr:";) {
+    }
+    return count;
+  };
+  const auto before = reads_so_far();
+  REQUIRE(scan(*disk->rows(1), table::flows, "", "", 250).size() == 250); // eight blocks
+  CHECK(reads_so_far() - before <= 5);
+}
+
 TEST_CASE("memory_engine replaces a slot whole") {
   memory_engine disk;
   check_replace(disk);
@@ -279,7 +303,7 @@ TEST_CASE("rocksdb_engine replaces a slot whole, and what was flushed is there a
   CHECK(disk->load(2)->entries.size() == 4);
 }
 
-TEST_CASE("what rocksdb_engine has adopted needs no flush to outlive its process") {
+TEST_CASE("what rocksdb_engine has adopted needs no flush to outlive a loss of power") {
   const temporary_directory directory, after_crash;
   const auto disk = *open_rocksdb(directory.path(), {"c", 256});
   const auto large_parts = GENERATE(0U, 2U);
@@ -297,7 +321,7 @@ TEST_CASE("what rocksdb_engine has adopted needs no flush to outlive its process
   const bool adopts = GENERATE(true, false);
   if (adopts)
     REQUIRE(disk->adopt(1));
-  std::filesystem::copy(directory.path(), after_crash.path());
+  copy_as_synced(directory.path(), after_crash.path());
 
   const auto restarted = *open_rocksdb(after_crash.path(), {"c", 256});
   const auto image = *restarted->load(1);
