@@ -25,4 +25,16 @@ stored_page page_order::read() const {
   return out;
 }
 
+link_page link_order::read() const {
+  link_page out{*this};
+  source.rows->scan_links(from, [&](revision version, std::string_view key) {
+    if (version > until)
+      return false;
+    if ((out.is_all = out.links.size() < most))
+      out.links.emplace_back(version, key);
+    return out.is_all;
+  });
+  return out;
+}
+
 } // namespace glocal::store

@@ -1,7 +1,7 @@
 #pragma once
 // Rows that stand side by side in the engine, read by another thread than the one that wants them: the next part of a
-// checkpoint, and what a page of a scan will look at. Who gave the order goes on meanwhile, and finds the same when it
-// reads them itself instead.
+// checkpoint, what a page of a scan will look at, and the links of a lease that has ended. Who gave the order goes on
+// meanwhile, and finds the same when it reads them itself instead.
 //
 // Threading: orders are values, and any thread may read() one. That waits for the disk, and throws rows_lost.
 
@@ -9,6 +9,7 @@
 
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace glocal::store {
@@ -65,6 +66,27 @@ struct page_order {
   std::size_t most_rows = 0, most_bytes = 0;
 
   [[nodiscard]] stored_page read() const;
+};
+
+struct link_page;
+
+/// The links of one lease and table, up to version `until`.
+struct link_order {
+  cold_source source;
+  lease_link from;
+  revision until = 0;
+  /// At least 1.
+  std::size_t most = 0;
+
+  [[nodiscard]] link_page read() const;
+};
+
+struct link_page {
+  link_order of;
+  /// Versions, ascending, and keys; memory may know better of any of them.
+  std::vector<std::pair<revision, std::string>> links{};
+  /// Else more follow the last one, and there is one.
+  bool is_all = true;
 };
 
 } // namespace glocal::store

@@ -94,13 +94,16 @@ public:
   void add_tallies(std::vector<mutation>& out) { table_.add_tallies(out); }
   /// Lets go of rows that the engine has, towards `keep` bytes in memory; for each tick (slot_table::trim).
   void trim(std::size_t keep);
-  // See slot_table. They change where rows are, and nothing that the replica says.
+  // See slot_table. They change where rows are, and nothing that the replica answers.
   [[nodiscard]] bool fetch_cached(glocal::store::table in, std::string_view key) {
     return table_.fetch_cached(in, key);
   }
   void take_back(const cold_source& from, glocal::store::table in, std::string_view key, shared_entry found) {
     table_.take_back(from, in, key, std::move(found));
   }
+  /// For each tick. Cold rows that have lapsed are erased only as what is read of it comes back.
+  [[nodiscard]] std::optional<link_order> links_wanted() const { return table_.links_wanted(options_.swept_rows); }
+  void take_back(link_page page) { table_.take_back(std::move(page)); }
   /// Of rows, with those of a snapshot that is coming in.
   [[nodiscard]] std::size_t memory_bytes() const noexcept {
     return table_.memory_bytes() + (incoming_ ? incoming_->state.memory_bytes() : 0);

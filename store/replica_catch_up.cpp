@@ -57,6 +57,11 @@ void replica::catch_up(const member& who, peer& to, bool force) {
   }
   if (behind.turn && !behind.snapshot && to.next <= log_.base().index) {
     behind.snapshot = transfer{++transfers_, std::make_shared<const checkpoint>(committed())};
+    if (auto first = order_of(*behind.snapshot, {}); first.takes_disk()) {
+      to.sent = time_; // it goes when it has been read, or as the next heartbeat
+      out_.emplace_back(read_ahead_action{transfers_, 0, std::move(first)});
+      return;
+    }
     force = true;
   }
   if (behind.snapshot) {

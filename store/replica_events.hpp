@@ -138,8 +138,8 @@ struct stage_action {
   bool first = false, last = false;
   slot_write write;
 };
-/// The next part of a snapshot that this one sends has cold rows: read it elsewhere, and answer part_read_event. Or
-/// never: the replica reads it itself when a heartbeat is due.
+/// The first or next part of a snapshot that this one sends has cold rows: read it elsewhere, and answer
+/// part_read_event. Or never: the replica reads it itself when a heartbeat is due.
 struct read_ahead_action {
   std::uint64_t transfer = 0;
   std::uint32_t part = 0;

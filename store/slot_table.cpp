@@ -56,16 +56,21 @@ slot_table::slot_table(slot_image image)
   arrived_ = 0;
 }
 
+bool slot_table::looks_up(const operation_view& op, bool is_told) const {
+  // A get changes nothing but a lapsed row, so backups need not read their disks for it.
+  return op.what == operation_view::kind::get ? is_told || has_lapsed_rows() : lease_swept_by(op) == 0;
+}
+
 row_result slot_table::apply(const operation_view& op, std::span<const lease_record> grants, std::uint64_t stamp,
                              changes& out, bool is_told) {
-  // A get changes nothing but a lapsed row, so backups need not read their disks for it.
-  if (op.what == operation_view::kind::get && !is_told && !has_lapsed_rows()) {
+  if (op.what == operation_view::kind::get && !looks_up(op, is_told)) {
     ++counters_.gets;
     return {};
   }
-  const auto* row = op.what == operation_view::kind::erase && op.expected ? find_lapsed(op) : nullptr;
-  if (row == nullptr)
-    row = find(op.table, op.key);
+  if (const auto lease = has_lapsed_rows() ? lease_swept_by(op) : 0;
+      lease != 0 && rows_of(op.table).memory.find(op.key) == nullptr)
+    warm({lease, op.table, op.expected.value_or(0)}, op.key);
+  const auto* row = find(op.table, op.key);
   if (row != nullptr && has_lapsed(row->now))
     remove(*std::exchange(row, nullptr), out);
   const auto conflict = [&] {

@@ -9,7 +9,7 @@
 //
 // A lease ends in one step, however much hangs on it: many rows only *lapse*. No operation finds these any more, and
 // each is erased, for disks and watchers, by the next one that is applied to its key (sweep). To erase 8 million at
-// once stopped a store for 23 s.
+// once stopped a store for 23 s. Cold ones are known by their links, which every replica reads a little ahead.
 //
 // Invariants: `index` is the number of changes ever made; a lease is held exactly while an entry hangs on it; a key
 // that is neither in memory nor among those erased is in the engine as it is here, whether there or not.
@@ -59,8 +59,6 @@ public:
       /// Each knows its place.
       std::vector<const row_index::row*> rows{};
       std::size_t cold = 0;
-      /// Of lapsed ones: the version from which sweep() goes on.
-      revision swept = 0;
       /// It is in recounted_.
       bool is_recounted = false;
 
@@ -104,8 +102,14 @@ public:
   bool renew(const lease_record& lease, std::uint64_t stamp, changes& out);
   /// Erases what hangs on it; in tables where that is more than `at_once` rows, they lapse. False when it is not held.
   bool end_lease(lease_id lease, changes& out, std::uint32_t at_once = all_at_once);
-  /// Operations that erase up to `most` lapsed rows, and nothing else whenever they are applied.
-  [[nodiscard]] batch sweep(std::size_t most);
+  /// Operations that erase up to `most` lapsed rows, and nothing else whenever they are applied. It does not ask the
+  /// engine, and ends early where links are wanted.
+  [[nodiscard]] batch sweep(std::size_t most) const;
+  /// Of the rows that are swept next, here or by the primary. None while enough are known for some sweeps of `swept`
+  /// rows each, and when no lapsed row is cold.
+  [[nodiscard]] std::optional<link_order> links_wanted(std::size_t swept) const;
+  /// What came of that, unless the table has changed too much since.
+  void take_back(link_page page);
   [[nodiscard]] bool has_lapsed_rows() const noexcept { return !ended_.empty(); }
   [[nodiscard]] std::size_t lapsed_count() const noexcept;
 
@@ -137,6 +141,8 @@ public:
   [[nodiscard]] bool may_be_cold(table in, std::string_view key) const {
     return rows_of(in).cold > 0 && !is_outdated(in, key) && !is_absent(in, key);
   }
+  /// Whether apply() would look for its key, where that is not in memory.
+  [[nodiscard]] bool looks_up(const operation_view& op, bool is_told) const;
   /// Sees to it that the key can be looked for without the engine, as far as the engine's caches know it: its row comes
   /// into memory, or it is known to be absent until the second trim() from now. False: it takes the disk.
   [[nodiscard]] bool fetch_cached(table in, std::string_view key);
@@ -159,7 +165,7 @@ public:
   /// Everything as it is now. Cost: O(rows in memory), some 20 ns each.
   [[nodiscard]] checkpoint make_checkpoint() const;
   /// The rows of one table that have `prefix`, lapsed ones too; it says nothing of leases, nor how many rows there are.
-  /// Cost: O(rows of the table in memory).
+  /// Cost: O(rows of the table in memory); with cold ones and a prefix that of a scan, and O(rows lately erased).
   [[nodiscard]] checkpoint make_checkpoint(table in, std::string prefix) const;
 
 private:
@@ -173,10 +179,21 @@ private:
     /// Up to here rows were erased and nothing was kept of it.
     revision forgotten = 0;
   };
+  /// Of the lapsed rows in one table, as far as the engine's were read.
+  struct known_links {
+    /// By version. Each is of a row that is still there, cold or not.
+    std::map<revision, std::string> keys;
+    revision unread = 0;
+    /// `flushed_` when they were read to the end: until it grows, every cold row is among them.
+    std::optional<revision> are_all_at;
+  };
   struct ended_lease {
     /// Later rows are of the lease that was granted again.
     revision at = 0;
     leased_rows rows;
+    few_map<table, known_links> links;
+
+    [[nodiscard]] const known_links& links_of(table in) const;
   };
   struct written {
     op_code code = op_code::ok;
@@ -208,6 +225,10 @@ private:
   void erase(const row_index::row& gone);
   /// Of one that was cold.
   const row_index::row& warm(shared_entry stored);
+  /// The same by its link, for one that is about to be erased: without its value, which was not read.
+  const row_index::row& warm(const lease_link& link, std::string_view key) {
+    return warm({link.table, key, {}, link.version, link.lease});
+  }
   void add_rows(table in, checkpoint& to) const;
   void cool(const row_index::row& row);
   void trim(table_rows& rows, std::size_t keep, std::size_t& looks);
@@ -228,10 +249,8 @@ private:
   void detach(const row_index::row& row, changes& out);
   void recount(lease_id lease, table in, leased_rows::in_table& rows);
   void warm_all(lease_id lease, table in, const leased_rows::in_table& rows);
-  /// The cold row that an erase names by its version, if it has lapsed: without its value, which was not read.
-  [[nodiscard]] const row_index::row* find_lapsed(const operation_view& erase);
-  /// Of a lease that has ended.
-  [[nodiscard]] bool leads_to(const lease_link& link, std::string_view key);
+  /// The lease whose known link an erase names by key and version; else 0.
+  [[nodiscard]] lease_id lease_swept_by(const operation_view& op) const;
 
   [[nodiscard]] table_rows& rows_of(table in) noexcept { return tables_[static_cast<std::size_t>(in)]; }
   [[nodiscard]] const table_rows& rows_of(table in) const noexcept { return tables_[static_cast<std::size_t>(in)]; }
@@ -248,8 +267,6 @@ private:
   table_set recounted_tables_ = 0;
   std::vector<std::pair<lease_id, table>> recounted_;
   std::shared_ptr<const stored_rows> stored_;
-  /// Ascending, with their keys: what the next erases of a sweep will name. The engine had them at this `flushed_`.
-  std::vector<std::pair<lease_link, std::string>> links_ahead_;
   std::array<table_rows, std::size(all_tables) + 1> tables_;
   std::map<lease_id, held_lease> leases_;
   /// As long as some of their rows are left.

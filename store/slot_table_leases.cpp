@@ -120,10 +120,14 @@ void slot_table::detach(const row_index::row& row, changes& out) {
     note_lease(id, out);
     return true;
   };
-  if (has_lapsed(row.now))
+  if (has_lapsed(row.now)) {
+    auto& links = ended_.at(id).links;
+    if (const auto known = links.find(row.now.table()); known != links.end())
+      known->second.keys.erase(row.now.version());
     was_last(ended_);
-  else if (was_last(leases_))
+  } else if (was_last(leases_)) {
     out.leases.push_back({id, false});
+  }
 }
 
 bool slot_table::renew(const lease_record& lease, std::uint64_t stamp, changes& out) {
@@ -140,8 +144,9 @@ bool slot_table::renew(const lease_record& lease, std::uint64_t stamp, changes& 
 void slot_table::warm_all(lease_id lease, table in, const leased_rows::in_table& rows) {
   const auto ended = ended_.find(lease);
   stored_->scan_links({lease, in, ended == ended_.end() ? 0 : ended->second.at + 1},
-                      [&](revision, std::string_view key) {
-                        (void)find(in, key);
+                      [&](revision version, std::string_view key) {
+                        if (!is_outdated(in, key))
+                          warm({lease, in, version}, key);
                         return rows.cold > 0;
                       });
   if (rows.cold > 0)
@@ -169,6 +174,7 @@ bool slot_table::end_lease(lease_id lease, changes& out, std::uint32_t at_once) 
     if (its.size() > 0) {
       auto& ended = ended_[lease];
       ended.at = index_;
+      ended.links[in].are_all_at.reset(); // where it has ended before
       auto& lapsed = ended.rows.of_table[in];
       if (lapsed.rows.size() < its.rows.size())
         lapsed.rows.swap(its.rows); // those that keep their places are not looked at
@@ -181,68 +187,86 @@ bool slot_table::end_lease(lease_id lease, changes& out, std::uint32_t at_once) 
   return true;
 }
 
-batch slot_table::sweep(std::size_t most) {
+/// Cold rows go in the order of their links, and the others among them: which are cold differs between replicas, and
+/// one that does not know a row's link has to look at the disk for that row alone.
+batch slot_table::sweep(std::size_t most) const {
   batch out;
   std::size_t bytes = 0;
-  bool has_room = true;
   const auto add = [&](table in, std::string_view key, revision version) {
     bytes += key.size();
-    has_room = out.size() < std::min(most, limits::batch_operations) && bytes <= limits::batch_bytes;
+    const bool has_room = out.size() < std::min(most, limits::batch_operations) && bytes <= limits::batch_bytes;
     if (has_room)
       out.push_back(erase_op{in, std::string{key}, version});
     return has_room;
   };
-  const auto add_cold = [&](lease_id lease, revision until, table in, leased_rows::in_table& lapsed) {
-    const auto from = std::exchange(lapsed.swept, 0); // what left memory behind it is found in the next round
-    const auto before = out.size();
-    stored_->scan_links({lease, in, from}, [&](revision version, std::string_view key) {
-      if (version > until)
-        return false;
-      if (!is_outdated(in, key) && !add(in, key, version))
-        lapsed.swept = version;
-      return has_room;
-    });
-    if (from == 0 && has_room && out.size() - before < lapsed.cold)
-      throw_unlinked(lease, in);
-  };
-  for (auto& [id, ended] : ended_)
-    for (auto& [in, lapsed] : ended.rows.of_table) {
-      for (const auto* row : lapsed.rows)
-        if (!add(in, row->now.key(), row->now.version()))
+  for (const auto& [id, ended] : ended_)
+    for (const auto& [in, lapsed] : ended.rows.of_table) {
+      const auto& known = ended.links_of(in);
+      for (const auto& [version, key] : known.keys)
+        if (!add(in, key, version))
           return out;
-      if (lapsed.cold > 0)
-        add_cold(id, ended.at, in, lapsed);
-      if (!has_room)
+      if (lapsed.cold > 0 && known.are_all_at != flushed_)
         return out;
+      if (lapsed.cold > known.keys.size())
+        throw_unlinked(id, in);
+      for (const auto* row : lapsed.rows)
+        if (!known.keys.contains(row->now.version()) && !add(in, row->now.key(), row->now.version()))
+          return out;
     }
   return out;
 }
 
-bool slot_table::leads_to(const lease_link& link, std::string_view key) {
-  // One lookup in the engine takes as long as to read thirty that stand side by side.
-  constexpr std::size_t together = 128;
-  const auto first_of = [](const auto& each) { return each.first; };
-  if (links_ahead_.empty() || link < links_ahead_.front().first || link > links_ahead_.back().first) {
-    links_ahead_.clear();
-    stored_->scan_links(link, [&](revision version, std::string_view its) {
-      links_ahead_.emplace_back(lease_link{link.lease, link.table, version}, its);
-      return links_ahead_.size() < together;
-    });
-  }
-  const auto found = std::ranges::lower_bound(links_ahead_, link, {}, first_of);
-  return found != links_ahead_.end() && found->first == link && found->second == key;
+std::optional<link_order> slot_table::links_wanted(std::size_t swept) const {
+  // To find the first link takes a look at a dozen files. With one for each sweep, and one for each 128 rows at
+  // backups, that was more than half of a shard's time.
+  constexpr std::size_t sweeps_known = 6, sweeps_read = 10;
+  std::size_t ahead = 0;
+  for (const auto& [id, ended] : ended_)
+    for (const auto& [in, lapsed] : ended.rows.of_table) {
+      const auto& known = ended.links_of(in);
+      const bool has_unread = lapsed.cold > 0 && known.are_all_at != flushed_;
+      if ((ahead += has_unread ? known.keys.size() : lapsed.size()) >= sweeps_known * swept)
+        return std::nullopt;
+      if (has_unread)
+        return link_order{source(), {id, in, known.unread}, ended.at, sweeps_read * swept};
+    }
+  return std::nullopt;
 }
 
-/// Sweeps name rows in the order of their links. To read the rows would be a look at the disk for each.
-const row_index::row* slot_table::find_lapsed(const operation_view& erase) {
-  if (rows_of(erase.table).cold == 0 || ended_.empty() || is_outdated(erase.table, erase.key))
-    return nullptr;
-  for (const auto& [id, ended] : ended_)
-    if (const auto lapsed = ended.rows.of_table.find(erase.table);
-        lapsed != ended.rows.of_table.end() && lapsed->second.cold > 0 && erase.expected <= ended.at &&
-        leads_to({id, erase.table, erase.expected.value_or(0)}, erase.key))
-      return &warm({erase.table, erase.key, {}, erase.expected.value_or(0), id});
-  return nullptr;
+/// Links that the engine gets later have higher versions, so nothing is ever read twice.
+void slot_table::take_back(link_page page) {
+  const auto& [lease, in, from] = page.of.from;
+  const auto ended = ended_.find(lease);
+  if (page.of.source != source() || ended == ended_.end() || ended->second.at != page.of.until ||
+      ended->second.links_of(in).unread != from)
+    return;
+  auto& known = ended->second.links[in];
+  const auto& rows = rows_of(in);
+  for (auto& [version, key] : page.links) {
+    known.unread = version + 1;
+    const auto* row = rows.memory.find(key);
+    if (row != nullptr ? row->now.version() == version : !rows.erased->has(key, flushed_))
+      known.keys.emplace_hint(known.keys.end(), version, std::move(key));
+  }
+  if (page.is_all)
+    known.are_all_at = flushed_;
+}
+
+lease_id slot_table::lease_swept_by(const operation_view& op) const {
+  if (op.what != operation_view::kind::erase || !op.expected)
+    return 0;
+  for (const auto& [id, ended] : ended_) {
+    const auto& keys = ended.links_of(op.table).keys;
+    if (const auto link = keys.find(*op.expected); link != keys.end())
+      return link->second == op.key ? id : 0;
+  }
+  return 0;
+}
+
+const slot_table::known_links& slot_table::ended_lease::links_of(table in) const {
+  static const known_links none;
+  const auto its = links.find(in);
+  return its != links.end() ? its->second : none;
 }
 
 std::size_t slot_table::lapsed_count() const noexcept {

@@ -98,10 +98,7 @@ void slot_table::cool(const row_index::row& row) {
 
 void slot_table::trim(revision flushed, std::size_t keep) {
   const bool has_flushed = flushed > flushed_;
-  if (has_flushed) {
-    flushed_ = flushed;
-    links_ahead_ = {}; // memory is about to forget which of their rows have changed
-  }
+  flushed_ = std::max(flushed_, flushed);
   // In step with the work that fills memory, so that it never stops the slot for long. Most looks find a row that may
   // go: those that the engine does not have yet are at most half of what memory holds.
   constexpr std::size_t least_looks = 512, looks_a_row = 8;
@@ -159,10 +156,15 @@ void slot_table::add_rows(table in, checkpoint& to) const {
     });
   to.spilled |= set_of(in);
   const auto is_newer = [&](const shared_entry& row) { return row.version() > flushed_ && is_wanted(row); };
-  rows.memory.for_each([&](const row_index::row& row) {
+  const auto add_if_newer = [&](const row_index::row& row) {
     if (is_newer(row.now))
       to.outdated.push_back(to.rows.emplace_back(row.now));
-  });
+  };
+  if (to.prefix.empty())
+    rows.memory.for_each(add_if_newer);
+  else // mostly a few of very many
+    for (auto [next, end] = rows.memory.ascending(to.prefix); next != end && is_wanted((*next)->now); ++next)
+      add_if_newer(**next);
   std::ranges::copy_if(rows.erased->all(), std::back_inserter(to.outdated), is_newer);
   std::ranges::sort(to.outdated, {}, table_and_key);
   if (!to.stored)

@@ -53,6 +53,12 @@ struct table_on_disk {
     apply();
     subject = slot_table{*engine.load(0, room)};
   }
+  /// As a primary does, when its readers are in time.
+  batch sweep(std::size_t most) {
+    while (const auto order = subject.links_wanted(most))
+      subject.take_back(order->read());
+    return subject.sweep(most);
+  }
   row_result run(const operation& op) { return subject.apply(op, {{{lease_of(op), 5s}}}, 1, work); }
 
   std::shared_ptr<memory_disk> disk = std::make_shared<memory_disk>();
@@ -284,9 +290,14 @@ TEST_CASE_METHOD(table_on_disk, "the cold rows of a lease that has ended are era
 
   SECTION("by their links") {
     stored.entries.clear();
-    for (int i = 0; i < 10; ++i)
-      for (const auto& op : subject.sweep(10))
-        (void)run(op);
+    for (int i = 0; i < 100; ++i) {
+      const auto swept = sweep(1);
+      disk->unreadable = true;
+      REQUIRE(swept == subject.sweep(1));
+      REQUIRE_FALSE(subject.looks_up(view_of(swept.at(0)), false));
+      (void)run(swept.at(0));
+      disk->unreadable = false;
+    }
     CHECK_FALSE(subject.has_lapsed_rows());
     CHECK(subject.entry_count() == 1);
     apply();
@@ -294,14 +305,34 @@ TEST_CASE_METHOD(table_on_disk, "the cold rows of a lease that has ended are era
     CHECK(stored.tallies.size() == 2);
   }
   SECTION("also when a sweep never commits") {
-    (void)subject.sweep(10);
-    for (int i = 0; i < 11; ++i)
-      for (const auto& op : subject.sweep(10))
+    (void)sweep(10);
+    for (int i = 0; i < 10; ++i)
+      for (const auto& op : sweep(10))
         (void)run(op);
     CHECK_FALSE(subject.has_lapsed_rows());
   }
+  SECTION("in the same order whichever are in memory, so that a backup knows the links that its primary names") {
+    const auto all_cold = sweep(10);
+    (void)subject.read(table::flows, "99");
+    (void)subject.read(table::flows, "3");
+    CHECK(sweep(10) == all_cold);
+  }
+  SECTION("and none of a lease that ends at once") {
+    stored.entries.clear();
+    CHECK(subject.end_lease(8, work, 10));
+    CHECK(subject.entry_count() == 100);
+    CHECK(work.records.back().row.key() == "other");
+  }
+  SECTION("but not one that went while its link was being read") {
+    const auto page = subject.links_wanted(1).value().read();
+    (void)run(erase_op{table::flows, "0"});
+    if (GENERATE(false, true))
+      flush(0);
+    subject.take_back(page);
+    CHECK(key_of(sweep(1).at(0)) == "1");
+  }
   SECTION("but not one that was written again before its sweep came") {
-    const auto swept = subject.sweep(2);
+    const auto swept = sweep(2);
     (void)run(swept[0]);
     (void)run(put_op{table::flows, key_of(swept[1]), "again"});
     flush(0);
@@ -311,12 +342,15 @@ TEST_CASE_METHOD(table_on_disk, "the cold rows of a lease that has ended are era
     CHECK(subject.lapsed_count() == 98);
   }
   SECTION("and an erase that names another row's version erases nothing") {
-    CHECK(run(erase_op{table::flows, "other", 1}).code == op_code::conflict);
+    (void)sweep(1);
+    const operation erase = erase_op{table::flows, "other", 1};
+    CHECK(subject.looks_up(view_of(erase), false));
+    CHECK(run(erase).code == op_code::conflict);
     CHECK(subject.lapsed_count() == 100);
   }
   SECTION("and links that are missing are noticed") {
     stored.links.clear();
-    CHECK_THROWS_AS(subject.sweep(10), rows_lost);
+    CHECK_THROWS_AS(sweep(10), rows_lost);
     CHECK_THROWS_AS(subject.end_lease(8, work, 10), rows_lost);
   }
 }
@@ -410,6 +444,7 @@ TEST_CASE("no operation tells a table in which rows lapse from one in which they
   auto& work = stored.work;
   slot_table plain{{}};
   batch swept_later;
+  std::vector<link_page> read_later;
   const auto text_of = [](const op_result& result) { return result.found ? result.found->value : "none"; };
   for (std::uint64_t step = 1; step <= 2000; ++step) {
     const auto in = dice() % 4 == 0 ? table::paths : table::flows;
@@ -434,6 +469,13 @@ TEST_CASE("no operation tells a table in which rows lapse from one in which they
       REQUIRE(subject.apply(choice[what % 4], grants, step, work).code ==
               plain.apply(choice[what % 4], grants, step, ignored).code);
     }
+    if (auto order = subject.links_wanted(3); order && dice() % 3 == 0) {
+      order->most = 1 + dice() % 4;
+      read_later.push_back(order->read());
+    }
+    if (dice() % 6 == 0)
+      for (auto& page : std::exchange(read_later, {}))
+        subject.take_back(std::move(page));
     REQUIRE(subject.scan({0, in, {}, {}}).entries.size() == plain.scan({0, in, {}, {}}).entries.size());
     REQUIRE(subject.entry_count() - subject.lapsed_count() == plain.entry_count());
     const auto state = subject.make_checkpoint();
@@ -441,4 +483,7 @@ TEST_CASE("no operation tells a table in which rows lapse from one in which they
     REQUIRE(std::cmp_equal(std::ranges::count_if(rows_of(state), is_there), plain.entry_count()));
     REQUIRE(subject.leases().size() == plain.leases().size());
   }
+  for (auto left = subject.lapsed_count(); left > 0; --left)
+    (void)stored.run(stored.sweep(1).at(0));
+  CHECK_FALSE(subject.has_lapsed_rows());
 }

@@ -87,10 +87,10 @@ publish_action watch_hub::snapshot(subscription_id id, const subscription& of, c
   if (compacted)
     out.records.push_back({watch_record::kind::compacted, slot_, history_of(of.of).floor, only_table(of.of)});
   const auto marks = out.records.size();
-  // All of a large table is known to be too much, without the sorting that a first scan takes. So is all of one
+  // All of a large table is known to be too much, without the sorting that a first scan takes. So is any part of one
   // with cold rows, which would have to be read here.
-  bool is_large = of.prefix.empty() &&
-                  ((state.tables_beyond(options_.told_at_once) & set_of(of.of)) != 0 || state.cold_count(of.of) > 0);
+  bool is_large = state.cold_count(of.of) > 0 ||
+                  (of.prefix.empty() && (state.tables_beyond(options_.told_at_once) & set_of(of.of)) != 0);
   if (!is_large)
     state.scan(of.of, of.prefix, {}, [&](const shared_entry& row) {
       out.records.push_back(snapshot_record(slot_, row));

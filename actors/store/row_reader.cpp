@@ -16,11 +16,14 @@ caf::actor row_reader::spawn_for(runtime::observed_actor& parent, const std::str
 }
 
 template <class Order>
-void row_reader::read(range_reading<Order>& wanted) try {
+range_reading<Order> row_reader::read(range_reading<Order>& wanted) {
   ++ranges_;
-  wanted.found = wanted.order.read();
-} catch (const store::rows_lost& lost) {
-  note_error(wanted.failure = lost.what());
+  try {
+    wanted.found = wanted.order.read();
+  } catch (const store::rows_lost& lost) {
+    note_error(wanted.failure = lost.what());
+  }
+  return std::move(wanted);
 }
 
 caf::behavior row_reader::make_behavior() {
@@ -34,14 +37,9 @@ caf::behavior row_reader::make_behavior() {
           look_up(each);
         return std::move(wanted);
       },
-      [this](part_reading& wanted) {
-        read(wanted);
-        return std::move(wanted);
-      },
-      [this](page_reading& wanted) {
-        read(wanted);
-        return std::move(wanted);
-      },
+      [this](part_reading& wanted) { return read(wanted); },
+      [this](page_reading& wanted) { return read(wanted); },
+      [this](link_reading& wanted) { return read(wanted); },
   };
 }
 

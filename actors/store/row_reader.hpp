@@ -2,7 +2,7 @@
 // Reads cold rows for a shard, which has several of them: a disk answers many reads at once in the time of one, and the
 // shard goes on meanwhile (shard_actor_cold_rows.cpp). The store node has one for watches that begin.
 //
-// Messages: row_lookups, part_reading and page_reading, each of which is answered with itself.
+// Messages: row_lookups, part_reading, page_reading and link_reading, each of which is answered with itself.
 
 #include "runtime/observed.hpp"
 #include "store/read_ahead.hpp"
@@ -38,6 +38,7 @@ struct range_reading {
 };
 using part_reading = range_reading<store::part_order>;
 using page_reading = range_reading<store::page_order>;
+using link_reading = range_reading<store::link_order>;
 
 class row_reader final : public runtime::observed_actor {
 public:
@@ -52,7 +53,7 @@ public:
 private:
   void look_up(row_lookups::lookup& wanted);
   template <class Order>
-  void read(range_reading<Order>& wanted);
+  [[nodiscard]] range_reading<Order> read(range_reading<Order>& wanted);
 
   std::uint64_t lookups_ = 0, found_ = 0, ranges_ = 0;
 };
@@ -62,3 +63,4 @@ private:
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::row_lookups)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::part_reading)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::page_reading)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::link_reading)

@@ -144,16 +144,6 @@ void shard_actor::take(held_slot& slot, store::replica_event&& event) {
   touch(slot);
 }
 
-/// Nothing is worth anything that a replica says whose rows can't be read.
-template <class What>
-void shard_actor::or_fail(What&& what) {
-  try {
-    what();
-  } catch (const store::rows_lost& lost) {
-    fail(lost.what());
-  }
-}
-
 void shard_actor::fail(const std::string& why) {
   if (failure_.empty()) {
     failure_ = why;
@@ -260,6 +250,8 @@ void shard_actor::tick(store::timestamp now) {
     or_fail([&] { is_news = slot->replica.tick(now); });
     const auto& table = slot->replica.table();
     has_cold_rows_ |= table.cold_count() > 0;
+    if (table.has_lapsed_rows())
+      read_links(slot->told.slot);
     if (std::exchange(slot->counted, table.index()) != table.index()) {
       count_rows(*slot);
       is_news = true;

@@ -33,6 +33,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -108,8 +109,15 @@ private:
   void take(held_slot& slot, store::replica_event&& event);
   void take_or_refuse(store::slot_id slot, store::replica_event&& event);
   void fail(const std::string& why);
+  /// Nothing is worth anything that a replica says whose rows can't be read.
   template <class What>
-  void or_fail(What&& what);
+  void or_fail(What&& what) {
+    try {
+      what();
+    } catch (const store::rows_lost& lost) {
+      fail(lost.what());
+    }
+  }
   void tick(store::timestamp now);
   [[nodiscard]] bool is_over(held_slot& slot) const;
   void leave(store::slot_id id);
@@ -148,6 +156,7 @@ private:
   void take_or_park(store::slot_id id, store::replica_event&& event);
   void read_ahead(store::slot_id id, store::scan_event&& scan);
   void read_ahead(store::slot_id id, store::read_ahead_action& action);
+  void read_links(store::slot_id id);
   void begin_wave();
   [[nodiscard]] const caf::actor& reader(std::size_t number);
   void on_looked_up(row_lookups& done);
@@ -188,6 +197,7 @@ private:
   std::deque<parked_event> parked_;
   std::map<store::slot_id, std::size_t> parked_slots_;
   std::map<std::size_t, caf::actor> readers_;
+  std::set<store::slot_id> awaiting_links_;
   std::size_t busy_readers_ = 0;
   store::timestamp wave_begun_{};
   /// Nodes that replicas here talk to.

@@ -3,7 +3,7 @@
 // stays. It decides when a replica takes them, never what it finds: a row that is cold all the same, the replica reads
 // itself.
 //
-// Scans and the parts of snapshots have readers of their own, and nothing waits behind them.
+// Scans, the parts of snapshots and the links of leases have readers of their own, and nothing waits behind them.
 //
 // What RocksDB or the kernel has cached the shard takes at once: through the readers a put of such a row took a node
 // half as much time again.
@@ -34,13 +34,10 @@ bool may_wait(const store::replica_event& event) {
 /// Fetches what caches have for its operations. @return those that have to read the disk; they look into `event`.
 /// REQUIRES: it may_wait().
 std::vector<store::operation_view> fetch_cached(const store::replica_event& event, store::replica& into) {
-  using kind = store::operation_view::kind;
   std::vector<store::operation_view> out;
   const auto* batch = std::get_if<store::batch_event>(&event);
   const auto add = [&](const store::operation_view& op) {
-    const bool is_sweep = op.what == kind::erase && op.expected && into.table().has_lapsed_rows();
-    const bool reads_no_row = batch == nullptr && (op.what == kind::get || is_sweep); // slot_table::apply
-    if (!reads_no_row && !into.fetch_cached(op.table, op.key))
+    if (into.table().looks_up(op, batch != nullptr) && !into.fetch_cached(op.table, op.key))
       out.push_back(op);
   };
   if (batch != nullptr)
@@ -91,6 +88,21 @@ void shard_actor::read_ahead(store::slot_id id, store::read_ahead_action& action
               take(at(id), store::part_read_event{transfer, part, std::move(*done.found)});
           },
           [](const caf::error&) {});
+}
+
+/// What does not come, the shard reads itself, and fails or hangs as the reader did.
+void shard_actor::read_links(store::slot_id id) {
+  const auto order = is_readable(id) ? at(id).replica.links_wanted() : std::nullopt;
+  if (!order || !awaiting_links_.insert(id).second)
+    return;
+  const auto take_back = [this, id, order = *order](std::optional<store::link_page> found) {
+    awaiting_links_.erase(id);
+    if (is_readable(id))
+      or_fail([&] { at(id).replica.take_back(found ? std::move(*found) : order.read()); });
+  };
+  request(reader(most_readers + id % range_readers), wave_patience, link_reading{*order})
+      .then([take_back](link_reading& done) { take_back(std::move(done.found)); },
+            [take_back](const caf::error&) { take_back(std::nullopt); });
 }
 
 void shard_actor::begin_wave() {

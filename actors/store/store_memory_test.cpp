@@ -104,6 +104,13 @@ TEST_CASE_METHOD(small_memory, "readers bring the cold rows of scans, of watches
     CHECK(copy.rows.size() == row_count + 12);
     CHECK(copy.last_mark() == store::watch_event::kind::live);
   }
+  SECTION("a watch of a prefix") {
+    store::contract_copy copy;
+    (void)user->watch(table::user, "row1", [&copy](const store::watch_event& event) { copy.apply(event); });
+    sim.advance(1s);
+    CHECK(copy.rows.size() == 111);
+    CHECK(copy.last_mark() == store::watch_event::kind::live);
+  }
   SECTION("a snapshot") {
     kill("s2");
     hosts.at("s2").disks.wipe();
@@ -177,7 +184,9 @@ TEST_CASE_METHOD(small_memory, "a node that restarts, and one with an empty disk
   hosts.at("s2").disks.wipe();
   sim.advance(2s);
   start("s2");
+  const auto syncs = hosts.at("s2").disks.state->syncs;
   await_whole(120s);
+  CHECK(hosts.at("s2").disks.state->syncs - syncs < ring->slot_count()); // a flush for each would have all merged
   kill("s3");
   await_served();
   check_all();
@@ -202,10 +211,12 @@ TEST_CASE_METHOD(small_memory, "keys leave memory too, and their rows still go w
   await_whole();
   CHECK(sum("store slot", "keys") == keys);
   CHECK(op(store::put_if_absent_op{table::flows, key(7), "mine"})->code == store::op_code::conflict);
+  const auto ranges = sum("store reader", "ranges");
   REQUIRE_FALSE(probe.revoke(lease));
   CHECK(op(store::get_op{table::flows, key(8)})->code == store::op_code::not_found);
   sim.advance(10s);
   CHECK(sum("store slot", "keys") == keys - 3 * flows);
+  CHECK(sum("store reader", "ranges") > ranges);
 }
 
 TEST_CASE_METHOD(small_memory, "rows that the disk can't read take the node out, and the others go on") {

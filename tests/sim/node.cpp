@@ -195,8 +195,10 @@ void node::step(store::replica_event event) {
     if (const auto* message = std::get_if<store::replica_message>(&event))
       process_->hear(message->from.node);
     process_->take(event);
-    if (std::holds_alternative<store::tick_event>(event))
+    if (std::holds_alternative<store::tick_event>(event)) {
       process_->trim(memory_bytes_);
+      read_links();
+    }
   } catch (const std::exception& bug) {
     world_.must.violation(name_ + ": " + bug.what());
     return crash();
@@ -343,6 +345,17 @@ void node::carry_out(store::replica_action& action) {
       if (const auto watcher = watchers_.find(id); watcher != watchers_.end())
         watcher->second(told->records);
   }
+}
+
+/// A few of them, and so late that later ones may have come before.
+void node::read_links() {
+  auto order = process_->links_wanted();
+  if (!order)
+    return;
+  order->most = 1 + world_.rolls.below(3);
+  const auto longest = world_.rolls.below(4) == 0 ? duration{300'000} : duration{5'000};
+  world_.time.after(world_.rolls.between(duration{0}, longest),
+                    if_alive([this, page = order->read()] { process_->take_back(page); }));
 }
 
 void node::tick() {

@@ -95,6 +95,7 @@ private:
   void carry_out(store::replica_action& action);
   void write(sim_disk::write what, std::function<store::replica_event()> then);
   void tick();
+  void read_links();
   void flush_later();
   [[nodiscard]] store::timestamp clock() const;
   /// Runs `what` unless the process that asked for it is gone.
