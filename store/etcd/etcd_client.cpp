@@ -21,8 +21,9 @@ namespace {
 /// After every endpoint has failed once, and between connections of a stream.
 constexpr auto pause = 50ms;
 constexpr long max_connections_per_endpoint = 16;
-/// Lines of a stream: the change of one register is some 500 bytes, of a store's entry up to 350 KiB.
-constexpr std::size_t max_line_bytes = std::size_t{4} << 20;
+/// Lines of a stream. An etcd cuts the changes of one revision, as of a lease that ends, into messages of 2 MiB unless
+/// told otherwise; as JSON those of short keys are three times as long.
+constexpr std::size_t max_line_bytes = std::size_t{16} << 20;
 
 /// Else the kernel goes on sending a call that was given up, for a minute and more: a write would arrive when the link
 /// is back, after its row was written again and erased.
@@ -117,7 +118,8 @@ private:
     if (!self.is_stream())
       return size;
     std::size_t begin = 0;
-    for (auto end = self.answer.find('\n'); end != std::string::npos; end = self.answer.find('\n', begin)) {
+    const auto fresh = self.answer.size() - size;
+    for (auto end = self.answer.find('\n', fresh); end != std::string::npos; end = self.answer.find('\n', begin)) {
       if (!self.on_line(std::string_view{self.answer}.substr(begin, end - begin)))
         return 0;
       begin = end + 1;

@@ -412,6 +412,33 @@ TEST_CASE("gets that find more than one answer may have fail nobody else") {
   }
 }
 
+TEST_CASE("a watcher hears of the end of a lease whose rows fill the largest message of an etcd") {
+  const auto lab = new_cluster();
+  etcd_store_fixture fixture{one_etcd().endpoints(), lab};
+  contract_probe probe{fixture};
+  constexpr lease_id lease = 7;
+  constexpr std::size_t together = 128, count = 410 * together;
+  REQUIRE_FALSE(probe.grant(lease, 1h));
+  // Not by the store, whose conditions take time.
+  const etcd::row_space space{lab};
+  const auto before_key = R"({"request_put":{"lease":")" + std::to_string(space.to_etcd(lease)) + R"(","key":")";
+  httplib::Client direct{one_etcd().endpoints().front()};
+  for (std::size_t row = 0; row < count;) {
+    std::string puts;
+    for (const auto end = row + together; row < end; ++row)
+      puts += ',' + before_key + glocal::to_base64(space.prefix_of(table::user) + std::to_string(row)) + "\"}}";
+    (void)direct.Post("/v3/kv/txn", R"({"success":[)" + puts.substr(1) + "]}", "application/json");
+  }
+  const auto last = fixture.op(get_op{table::user, std::to_string(count - 1)});
+  REQUIRE((last && last->ok()));
+  std::ptrdiff_t erased = 0;
+  (void)fixture.etcd().watch(table::user, "", last->found->version, [&](const std::vector<watch_event>& events) {
+    erased += std::ranges::count(events, watch_event::kind::erase, &watch_event::what);
+  });
+  REQUIRE_FALSE(probe.revoke(lease));
+  fixture.run_until([&] { return std::cmp_greater_equal(erased, count); });
+}
+
 TEST_CASE("a caller with little time does not take that of others") {
   std::promise<void> has_given_up;
   const auto given_up = has_given_up.get_future();
