@@ -38,8 +38,8 @@ void watch_merge::lost(std::size_t stream, const sink& emit) {
 void watch_merge::restart(slot_stream& stream) {
   behind_ += stream.current;
   stream.current = false;
-  for (auto& [key, named] : stream.keys)
-    named = false; // a snapshot that broke off named keys that may be gone by the next one
+  for (auto& [key, known] : stream.keys)
+    known.is_named = false; // a snapshot that broke off named keys that may be gone by the next one
 }
 
 void watch_merge::deliver(std::size_t stream, std::vector<watch_record> records, const sink& emit) {
@@ -67,23 +67,32 @@ void watch_merge::deliver(slot_id slot, slot_stream& stream, watch_record& recor
   }
   switch (record.what) {
   case watch_record::kind::put:
+  case watch_record::kind::erase: {
     if (stream.at && record.at <= *stream.at)
       return; // delivered before the stream broke
     stream.at = record.at;
-    stream.keys[record.entry.key] = false;
-    return emit({watch_event::kind::put, std::move(record.entry), slot, record.at});
-  case watch_record::kind::erase:
-    if (stream.at && record.at <= *stream.at)
+    const auto known = stream.keys.try_emplace(record.entry.key).first;
+    if (stream.is_ahead(known->second, record.at))
       return;
-    stream.at = record.at;
-    stream.keys.erase(record.entry.key);
-    return emit({watch_event::kind::erase, std::move(record.entry), slot, record.at});
-  case watch_record::kind::snapshot_entry:
-    stream.keys[record.entry.key] = true;
+    const bool is_put = record.what == watch_record::kind::put;
+    if (is_put)
+      known->second = {};
+    else
+      stream.keys.erase(known);
+    return emit({is_put ? watch_event::kind::put : watch_event::kind::erase, std::move(record.entry), slot, record.at});
+  }
+  case watch_record::kind::snapshot_entry: {
+    auto& known = stream.keys[record.entry.key];
+    known.is_named = true;
+    if (stream.is_ahead(known, record.at))
+      return;
+    known.version = record.at;
     return emit({watch_event::kind::put, std::move(record.entry), slot, record.at});
+  }
   case watch_record::kind::snapshot_end:
     for (auto key = stream.keys.begin(); key != stream.keys.end();) {
-      if (std::exchange(key->second, false)) {
+      if (auto& known = key->second; known.is_named || stream.is_ahead(known, record.at)) {
+        known.is_named = false;
         ++key;
         continue;
       }

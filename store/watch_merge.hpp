@@ -7,6 +7,7 @@
 
 #include "store/slot_state.hpp"
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <span>
@@ -39,6 +40,12 @@ public:
   [[nodiscard]] std::size_t key_count() const noexcept;
 
 private:
+  struct watched_key {
+    /// Of its row, where a snapshot has told it last; else 0.
+    revision version : 63 = 0;
+    /// By the snapshot that runs.
+    bool is_named : 1 = false;
+  };
   struct slot_stream {
     std::size_t carrier = 0;
     /// Up to which revision changes were delivered; absent before the first snapshot ended.
@@ -47,8 +54,12 @@ private:
     bool current = false;
     /// It began at a given revision / and that was too long ago.
     bool given = false, compacted = false;
-    /// Watched key → named by the snapshot that runs.
-    std::map<std::string, bool, std::less<>> keys;
+    std::map<std::string, watched_key, std::less<>> keys;
+
+    /// A snapshot that broke off has told a later row than the key had at revision `of`: the next replica may lag.
+    [[nodiscard]] bool is_ahead(const watched_key& key, revision of) const noexcept {
+      return key.version > std::max(of, at.value_or(0));
+    }
   };
   void restart(slot_stream& stream);
   void deliver(slot_id slot, slot_stream& stream, watch_record& record, const sink& emit);

@@ -103,6 +103,26 @@ TEST_CASE_METHOD(merge_fixture, "a snapshot that broke off names nothing") {
   CHECK(std::count(got.begin(), got.end(), event_kind::erase) == 1);
 }
 
+TEST_CASE_METHOD(merge_fixture, "what a snapshot has told before it broke off is not undone by a replica that lags") {
+  all_live();
+  deliver(1, {{record_kind::compacted, 1, 40, {}}, row(record_kind::snapshot_entry, 1, 90, "k")});
+  lost(1);
+  seen.clear();
+  SECTION("with a snapshot that has an older row") {
+    deliver(1, {row(record_kind::snapshot_entry, 1, 50, "k"), end(1, 60)});
+  }
+  SECTION("or none") {
+    deliver(1, {end(1, 60)});
+  }
+  SECTION("or with the changes that were missed") {
+    deliver(1, {row(record_kind::put, 1, 50, "k"), {record_kind::resumed, 1, 60, {}}});
+  }
+  deliver(1, {row(record_kind::erase, 1, 70, "k"), row(record_kind::put, 1, 80, "k")});
+  CHECK(kinds() == std::vector{event_kind::live});
+  deliver(1, {row(record_kind::put, 1, 90, "k"), row(record_kind::erase, 1, 91, "k")});
+  CHECK(kinds() == std::vector{event_kind::put, event_kind::erase});
+}
+
 TEST_CASE_METHOD(merge_fixture, "records of slots a node does not own are ignored") {
   all_live();
   deliver(1, {row(record_kind::put, 0, 99, "forged"), row(record_kind::put, 77, 99, "forged")});
