@@ -99,10 +99,10 @@ void placement_actor::adopt(store::revision version, const std::string& value) {
       spdlog::error("{}", fault_);
       return;
     }
-    fault_.clear();
     now_ = std::make_shared<const store::placement>(std::move(*decoded));
     left_ = store::outlook(*now_, sight(plans() ? seen_ : views{})).size();
   }
+  fault_.clear();
   version_ = version;
   if (const auto node = transport_.directory->find(store_node_name))
     send(node, messages::placed{now_});
@@ -113,9 +113,14 @@ void placement_actor::watch_row() {
 }
 
 void placement_actor::on_delivery(const messages::watch_delivery& delivery) {
-  for (const auto& event : delivery.events)
-    if (event.what == store::watch_event::kind::put && event.entry.key == store::placement_key)
+  for (const auto& event : delivery.events) {
+    if (event.entry.key != store::placement_key)
+      continue;
+    if (event.what == store::watch_event::kind::put)
       adopt(event.entry.version, event.entry.value);
+    else if (event.what == store::watch_event::kind::erase && event.at > version_)
+      version_.reset(); // begin anew
+  }
 }
 
 // Deciding.
@@ -175,6 +180,8 @@ void placement_actor::decide(const views& known) {
   }
   if (const auto next = store::next_placement(*now_, seen))
     propose(*next, [](bool) {});
+  else if (version_ == store::revision{0}) // the row was erased, and nodes that start need it
+    propose(*now_, [](bool) {});
 }
 
 void placement_actor::propose(const store::placement& next, std::function<void(bool)> then) {

@@ -297,6 +297,25 @@ TEST_CASE("what can't be drained is refused, with the reason") {
   CHECK(three.state("store placement", "drained").empty());
 }
 
+TEST_CASE("a row of the placement that is none stops all moves until it is erased, and is then written anew") {
+  cluster subject;
+  const std::string key{store::placement_key};
+  const auto before = subject.value(table::placement, key);
+  REQUIRE(subject.op(store::put_op{table::placement, key, "garbage"}));
+  if (GENERATE(false, true)) {
+    subject.kill("s1");
+    subject.start("s1");
+    subject.await_whole();
+  }
+  subject.sim.advance(5s);
+  CHECK_THAT(subject.steer("s1", messages::drain_request{"s4", false}).why, Catch::Contains("until it is erased"));
+  REQUIRE(subject.op(store::erase_op{table::placement, key}));
+  subject.sim.advance(5s);
+  CHECK(subject.states("store placement", "fault") == std::vector<std::string>(4));
+  CHECK(subject.value(table::placement, key).size() == before.size());
+  CHECK(subject.steer("s1", messages::drain_request{"s4", false}).what == messages::steered::kind::done);
+}
+
 TEST_CASE("primaries that a fail-over moved go back by rebalance, which can say before what it would do") {
   cluster three{3};
   REQUIRE(three.steer("s1", messages::rebalance_request{}).what == messages::steered::kind::done);
