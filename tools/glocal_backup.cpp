@@ -13,6 +13,7 @@
 #include <ctime>
 #include <iostream>
 #include <map>
+#include <set>
 #include <thread>
 
 namespace glocal::cli {
@@ -31,6 +32,8 @@ constexpr auto progress_period = 1s;
 /// A batch of the API: well below what it takes.
 constexpr std::size_t batch_rows = 500, batch_bytes = std::size_t{256} << 10;
 constexpr double batch_patience_s = 15;
+/// Of a batch that names leases which have ended.
+constexpr int most_repeats = 3;
 
 std::string utc_now() {
   const auto now = std::time(nullptr);
@@ -239,7 +242,9 @@ public:
 
   int write(std::uint64_t& written, std::uint64_t& refused) {
     return walk("restore", true, [&](const json& operations, const std::vector<std::string>&) {
-      const auto reply = nodes_.call("/api/v1/store/batch", body_of(operations), true);
+      auto reply = nodes_.call("/api/v1/store/batch", body_of(operations), true);
+      for (int again = 0; again < most_repeats && grant_ended(operations, reply); ++again)
+        reply = nodes_.call("/api/v1/store/batch", body_of(operations), true);
       return each_result(reply, operations.size(), [&](std::size_t i, const json& result) {
         const auto code = cell(at(result, {"code"}));
         if (code == "no_such_lease") {
@@ -321,8 +326,10 @@ private:
       const auto read = from_.read(
           slot,
           [&](const node::backup_lease& lease) {
-            if (writes)
+            if (writes) {
+              ttls_[lease.id] = lease.ttl_ms;
               code = grant(lease);
+            }
             return code == done;
           },
           [&](const node::backup_row& row) {
@@ -365,9 +372,24 @@ private:
     return reply.status == 200 ? done : complain_of(reply);
   }
 
+  /// A large slot takes longer than a lease lasts whose owner is gone. @return whether some were, and are granted
+  /// again.
+  bool grant_ended(const json& operations, const store_nodes::reply& reply) {
+    std::set<std::string> ended;
+    const auto& results = list(at(reply.body, {"results"}));
+    for (std::size_t i = 0; i < std::min(results.size(), operations.size()); ++i)
+      if (cell(at(results[i], {"code"})) == "no_such_lease")
+        ended.insert(cell(at(operations[i], {"lease"})));
+    return !ended.empty() && std::ranges::all_of(ended, [&](const std::string& id) {
+      return ttls_.contains(id) && grant({id, ttls_.at(id)}) == done;
+    });
+  }
+
   store_nodes& nodes_;
   const node::backup_reader& from_;
   const restore_options& options_;
+  /// Of the leases so far, in milliseconds.
+  std::map<std::string, std::uint64_t> ttls_;
 };
 
 } // namespace

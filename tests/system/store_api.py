@@ -409,6 +409,24 @@ for i in range(100000):
     report.check(damaged.returncode == 2 and "slot-0000.jsonl: its checksum" in damaged.stderr, "a damaged backup is refused", damaged.stderr.strip())
 
 
+def check_long_restore(report, directory):
+    """Of a store that had one slot, with a lease that is over before its row comes."""
+    rows, lease = 60_000, "00000000000000aa"
+    lines = [{}, {"lease": lease, "ttl_ms": 1000}]
+    lines += ({"table": "user", "key_base64": base64.b64encode(b"long/%d" % n).decode(), "value_base64": ""} for n in range(rows))
+    lines[-1]["lease"] = lease
+    target = directory / "long"
+    target.mkdir()
+    size = (target / "slot-0000.jsonl").write_text("".join(json.dumps(each) + "\n" for each in lines))
+    manifest = json.loads((directory / "backup" / "manifest.json").read_text())
+    manifest.update(slot_count=1, entries=rows, slots=[dict(manifest["slots"][0], entries=rows, leases=1, bytes=size)])
+    (target / "manifest.json").write_text(json.dumps(manifest))
+    (target / "SHA256SUMS").write_bytes(subprocess.check_output(["sha256sum", "manifest.json", "slot-0000.jsonl"], cwd=target))
+    done = glocal("store", "restore", target, "--overwrite", check=False)
+    report.check(done.returncode == 0 and done.stdout.startswith(f"{rows} rows"), "a slot may take longer to restore than its leases last",
+                 (done.stdout or done.stderr).strip())
+
+
 def run(report, directory):
     (directory / "token").write_text(TOKEN + "\n")
     (directory / "token").chmod(0o600)
@@ -425,6 +443,7 @@ def run(report, directory):
     check_watch(report, file)
     check_degraded(report, file)
     check_backup(report, directory, file)
+    check_long_restore(report, directory)
 
 
 if __name__ == "__main__":
