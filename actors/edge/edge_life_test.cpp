@@ -407,3 +407,18 @@ TEST_CASE("an edge asks for an instance of its own to move when another edge's f
   const auto now = w.execute(store::get_op{store::table::instances, "fw-1"}).found;
   CHECK(model::decode<model::vnf_instance>(now->value)->next_node == (is_scaled ? "dc" : ""));
 }
+
+TEST_CASE("all paths leave an instance that fails, though their rows are more than a batch may have") {
+  living_world w;
+  constexpr model::path_id count = 4096;
+  const std::vector<std::string> chain{"fw-1", "deep-inspection-17", "parental-control-3", "video-optimiser-9",
+                                       "carrier-grade-nat-12"};
+  for (model::path_id id = 1; id <= count; ++id)
+    w.put(store::table::paths, model::keys::path(id), model::encode(model::service_path{id, "web", chain}));
+  w.fast_path.deaf.insert(in_of("fw-1"));
+  w.pass(5s);
+  for (const auto id : {model::path_id{1}, count}) {
+    const auto row = w.execute(store::get_op{store::table::paths, model::keys::path(id)}).found;
+    CHECK(model::decode<model::service_path>(row->value)->instances.at(0) == "fw-2");
+  }
+}

@@ -290,3 +290,25 @@ TEST_CASE("a write that was given up and arrives after its erasure leaves no row
   w.pass(10s);
   CHECK_FALSE(w.published(second));
 }
+
+TEST_CASE("flows that have waited for their path are published, though their rows are more than a batch may have") {
+  world w;
+  w.publish_service();
+  constexpr std::size_t count = 5000;
+  auto packet = w.raise("tcp [2001:db8::7]:1 > [2001:db8:1::9]:80");
+  w.put(store::table::instances, "fw-2", model::encode(model::vnf_instance{"fw-2", "firewall", "dc", rloc_of_dc}));
+  w.put(store::table::digests, "firewall",
+        model::encode(model::class_digest{"firewall", {{"fw-2", "dc", rloc_of_dc, 0, 0}}}));
+  w.pass(1s);
+  w.fast_path.orders.clear();
+  packet_in_batch burst;
+  for (std::size_t i = 0; i < count; ++i) {
+    ++packet.tuple.source_port;
+    packet.hold = ++w.last_hold;
+    burst.items.push_back(packet);
+  }
+  caf::anon_send(w.e1.directory->find(edge_names::service_module("e1", "web")), std::move(burst));
+  w.pass(1s);
+  CHECK(w.fast_path.all<dataplane::refuse>().size() == 0);
+  CHECK(w.fast_path.all<dataplane::install_flow>().size() == count);
+}

@@ -7,6 +7,7 @@
 #include "base/log.hpp"
 #include "runtime/atoms.hpp"
 #include "runtime/errors.hpp"
+#include "store/batches.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -183,15 +184,11 @@ double path_keeper::load_of(model::path_id id) const {
 
 void path_keeper::apply(std::vector<path_steering::change> changes, std::uint64_t& counted) {
   std::erase_if(changes, [this](const auto& change) { return !changing_.insert(change.path.id).second; });
-  while (!changes.empty()) {
-    const auto size = std::min(changes.size(), store::limits::batch_operations);
-    const auto cut = changes.end() - static_cast<std::ptrdiff_t>(size);
-    std::vector<path_steering::change> some{std::make_move_iterator(cut), std::make_move_iterator(changes.end())};
-    changes.erase(cut, changes.end());
-    store::batch operations;
-    for (const auto& change : some)
-      operations.push_back(store::compare_and_set_op{store::table::paths, model::keys::path(change.path.id),
-                                                     model::encode(change.path), change.expected});
+  const auto write = [](const path_steering::change& change) {
+    return store::compare_and_set_op{store::table::paths, model::keys::path(change.path.id), model::encode(change.path),
+                                     change.expected};
+  };
+  store::send_in_batches(std::move(changes), write, [this, &counted](store::batch operations, auto some) {
     store_.execute(std::move(operations), [this, &counted, some = std::move(some)](
                                               const expected<std::vector<store::op_result>, store::store_error>& done) {
       for (const auto& change : some)
@@ -208,7 +205,7 @@ void path_keeper::apply(std::vector<path_steering::change> changes, std::uint64_
         settle(some[i], (*done)[i]);
       }
     });
-  }
+  });
 }
 
 /// The winner is the truth, also before the watch tells it.

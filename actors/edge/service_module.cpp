@@ -5,6 +5,7 @@
 #include "actors/policy/deal.hpp"
 #include "base/log.hpp"
 #include "dataplane/wire/drop_reason.hpp"
+#include "store/batches.hpp"
 
 #include <algorithm>
 #include <span>
@@ -318,30 +319,22 @@ void service_module::go_on_without_store(const proposed_flow& flow, program_flow
 }
 
 void service_module::publish(std::vector<proposed_flow> flows) {
-  // A burst larger than the store takes at once goes as several batches.
-  while (flows.size() > store::limits::batch_operations) {
-    const auto cut = flows.end() - static_cast<std::ptrdiff_t>(store::limits::batch_operations);
-    publish({std::make_move_iterator(cut), std::make_move_iterator(flows.end())});
-    flows.erase(cut, flows.end());
-  }
-  if (flows.empty())
-    return;
-  store::batch operations;
-  operations.reserve(flows.size());
-  for (const auto& flow : flows)
-    operations.push_back(
-        store::put_if_absent_op{store::table::flows, model::keys::flow(flow.packet.tenant, flow.packet.tuple),
-                                records_.encode(flow.path, flow.packet.tuple, flow.packet.tenant), settings_.lease});
-  // Each flow goes on when its own store node has answered: when those of a burst waited for the slowest of all nodes,
-  // half of the new flows took a quarter longer.
-  const auto sent = proposed_.insert(proposed_.end(), std::move(flows));
-  store_.execute_in_parts(std::move(operations),
-                          [this, begun = clock().now(), sent, left = sent->size()](
-                              std::span<const std::uint32_t> places, const store::batch_reply& results) mutable {
-                            answer_published(*sent, places, results, clock().now() - begun);
-                            if (places.empty() || (left -= places.size()) == 0)
-                              proposed_.erase(sent);
-                          });
+  const auto publication = [this](const proposed_flow& flow) {
+    return store::put_if_absent_op{store::table::flows, model::keys::flow(flow.packet.tenant, flow.packet.tuple),
+                                   records_.encode(flow.path, flow.packet.tuple, flow.packet.tenant), settings_.lease};
+  };
+  store::send_in_batches(std::move(flows), publication, [this](store::batch operations, auto some) {
+    // Each flow goes on when its own store node has answered: when those of a burst waited for the slowest of all
+    // nodes, half of the new flows took a quarter longer.
+    const auto sent = proposed_.insert(proposed_.end(), std::move(some));
+    store_.execute_in_parts(std::move(operations),
+                            [this, begun = clock().now(), sent, left = sent->size()](
+                                std::span<const std::uint32_t> places, const store::batch_reply& results) mutable {
+                              answer_published(*sent, places, results, clock().now() - begun);
+                              if (places.empty() || (left -= places.size()) == 0)
+                                proposed_.erase(sent);
+                            });
+  });
 }
 
 /// @param places of those among `flows` that have a result; none: all that have been left.
