@@ -21,18 +21,55 @@ digest_actor::digest_actor(caf::actor_config& config, digest_settings settings, 
 }
 
 caf::behavior digest_actor::make_behavior() {
-  (void)store_.watch(store::table::instances, "", [this](const watch_event& event) { on_instance(event); });
-  (void)store_.watch(store::table::status, "", [this](const watch_event& event) { on_status(event); });
-  return caf::message_handler{[this](runtime::tick_atom) { publish(); }}.or_else(store_.handler());
+  watch(store::table::digests, &digest_actor::on_digest);
+  watch(store::table::instances, &digest_actor::on_instance);
+  watch(store::table::status, &digest_actor::on_status);
+  return caf::message_handler{[this](runtime::tick_atom) { publish(); }, [this](runtime::sweep_atom) { take_over(); }}
+      .or_else(store_.handler());
+}
+
+void digest_actor::watch(store::table of, void (digest_actor::*on_change)(const watch_event&)) {
+  unread_.insert(of);
+  doubtful_.insert(of);
+  (void)store_.watch(of, "", [this, of, on_change](const watch_event& event) {
+    if (event.what == watch_event::kind::put || event.what == watch_event::kind::erase)
+      return (this->*on_change)(event);
+    if (event.what != watch_event::kind::live) {
+      doubtful_.insert(of);
+      return;
+    }
+    doubtful_.erase(of);
+    if (unread_.erase(of) > 0)
+      for (const auto& [vnf_class, state] : classes_)
+        mark(vnf_class, true);
+  });
+}
+
+void digest_actor::on_digest(const watch_event& event) {
+  const auto& key = event.entry.key;
+  if (event.what == watch_event::kind::put)
+    stored_[key] = event.entry.value;
+  else
+    stored_.erase(key);
+  const auto vnf_class = key.substr(key.find('/') + 1); // all of it for a first hand
+  const auto known = classes_.find(vnf_class);
+  if (known == classes_.end())
+    return;
+  if (auto& state = known->second; key == vnf_class && event.entry.value != state.written) {
+    state.writes &= state.rank == 0;
+    awaited_.erase(vnf_class);
+  }
+  mark(vnf_class);
 }
 
 void digest_actor::on_status(const watch_event& event) {
-  if (event.what != watch_event::kind::put && event.what != watch_event::kind::erase)
-    return;
   const auto vnf_class = event.entry.key.substr(0, event.entry.key.find('/'));
-  if (!ours(vnf_class))
-    return;
-  auto& instances = classes_[vnf_class].instances;
+  const auto [its, is_new] = classes_.try_emplace(vnf_class);
+  if (is_new) {
+    its->second.rank = rank_for(vnf_class);
+    its->second.writes = its->second.rank == 0;
+  }
+  auto& instances = its->second.instances;
   if (event.what == watch_event::kind::erase) {
     instances.erase(event.entry.key);
     return mark(vnf_class, true);
@@ -50,8 +87,6 @@ void digest_actor::on_status(const watch_event& event) {
 }
 
 void digest_actor::on_instance(const watch_event& event) {
-  if (event.what != watch_event::kind::put && event.what != watch_event::kind::erase)
-    return;
   std::string vnf_class;
   bool is_urgent = false;
   if (event.what == watch_event::kind::erase) {
@@ -72,8 +107,12 @@ void digest_actor::on_instance(const watch_event& event) {
 }
 
 void digest_actor::mark(const std::string& vnf_class, bool is_urgent) {
+  if (!unread_.empty()) // a digest of some instances would send all flows to these
+    return;
+  is_urgent |= !stored_.contains(model::keys::digest(vnf_class));
+  if (const auto& state = classes_.at(vnf_class); !state.writes || (state.rank > 0 && !is_urgent))
+    return stand_by(vnf_class);
   dirty_.insert(vnf_class);
-  is_urgent |= classes_.at(vnf_class).written.empty();
   if (is_urgent ? std::exchange(is_urgent_, true) : publish_pending_)
     return;
   // One that was under way already comes for what is new by then, or for nothing.
@@ -84,41 +123,82 @@ void digest_actor::mark(const std::string& vnf_class, bool is_urgent) {
 void digest_actor::publish() {
   publish_pending_ = is_urgent_ = false;
   for (const auto& vnf_class : std::exchange(dirty_, {}))
-    publish(vnf_class, classes_.at(vnf_class));
+    if (auto& state = classes_.at(vnf_class); state.writes)
+      publish(vnf_class, state);
 }
 
 void digest_actor::publish(const std::string& vnf_class, class_state& state) {
-  const auto hands = digests_of(vnf_class, state);
-  ++state.deals;
+  const auto all = candidates_of(state);
+  if (is_stored(vnf_class, all))
+    return;
+  policy::random_source random{hash_text(vnf_class, state.deals++)};
+  const auto hands = policy::deal(all.size(), random);
   const auto done = [this, vnf_class](const expected<store::op_result, store::store_error>& done) {
     if (done)
       return;
     ++failures_;
     note_error("digest of " + vnf_class + ": " + std::string{store::name(done.error())});
-    classes_.at(vnf_class).written.clear();
-    mark(vnf_class);
+    classes_.at(vnf_class).writes = false; // it may be cut off, and know less and less
+    stand_by(vnf_class);
   };
   // The first hand says how many there are, so the others are there before it and go after it.
-  const auto were = state.written.size();
-  state.written.resize(std::max(were, hands.size()));
-  for (std::size_t hand = hands.size(); hand-- > 0;) {
-    auto encoded = model::encode(hands[hand]);
-    if (encoded == state.written[hand])
-      continue;
-    state.written[hand] = encoded;
+  const auto count = static_cast<std::uint32_t>(hands.size());
+  for (auto hand = count; hand-- > 0;) {
+    model::class_digest digest{vnf_class, {}, hand, count};
+    for (const auto place : hands[hand])
+      digest.candidates.push_back(all[place]);
+    state.written = model::encode(digest);
     ++written_;
-    store_.put(store::table::digests, model::keys::digest(vnf_class, hands[hand].hand), std::move(encoded), 0, done);
+    store_.put(store::table::digests, model::keys::digest(vnf_class, hand), state.written, 0, done);
   }
-  for (std::size_t hand = hands.size(); hand < were; ++hand)
-    store_.execute(
-        {store::erase_op{store::table::digests, model::keys::digest(vnf_class, static_cast<std::uint32_t>(hand)), {}}},
-        [](const auto&) {});
-  state.written.resize(hands.size());
+  for (auto hand = count; stored_.contains(model::keys::digest(vnf_class, hand)); ++hand)
+    store_.erase(store::table::digests, model::keys::digest(vnf_class, hand), done);
 }
 
-std::vector<model::class_digest> digest_actor::digests_of(const std::string& vnf_class,
-                                                          const class_state& state) const {
-  std::vector<model::class_digest::candidate> all;
+void digest_actor::stand_by(const std::string& vnf_class) {
+  awaited_.try_emplace(vnf_class, clock().now());
+  if (!std::exchange(is_standing_by_, true))
+    delayed_send(this, settings_.patience / 4, runtime::sweep_atom_v);
+}
+
+void digest_actor::take_over() {
+  is_standing_by_ = false;
+  for (const auto& [vnf_class, since] : std::exchange(awaited_, {})) {
+    auto& state = classes_.at(vnf_class);
+    // Who has taken over is still a little later than the first: else it would not notice when that is back.
+    const auto wait = state.writes ? settings_.patience / 4 : static_cast<int>(state.rank) * settings_.patience;
+    if (!doubtful_.empty() || clock().now() < since + settings_.pace + wait) {
+      // What another has written meanwhile comes with the watch.
+      awaited_.emplace(vnf_class, doubtful_.empty() ? since : clock().now());
+      stand_by(vnf_class);
+    } else if (state.rank == 0 || !is_stored(vnf_class, candidates_of(state))) {
+      take_overs_ += state.rank == 0 || state.writes ? 0 : 1;
+      state.writes = true;
+      publish(vnf_class, state);
+    }
+  }
+}
+
+bool digest_actor::is_stored(const std::string& vnf_class, const candidates& wanted) const {
+  const auto hands = policy::hands_for(wanted.size());
+  candidates found;
+  for (std::uint32_t hand = 0; hand < hands; ++hand) {
+    const auto row = stored_.find(model::keys::digest(vnf_class, hand));
+    const auto digest = row == stored_.end() ? std::nullopt : model::decode<model::class_digest>(row->second);
+    if (!digest || digest->hands != hands)
+      return false;
+    found.insert(found.end(), digest->candidates.begin(), digest->candidates.end());
+  }
+  const auto by_name = [](candidates some) {
+    std::ranges::sort(some, {}, &model::class_digest::candidate::instance);
+    return some;
+  };
+  return !stored_.contains(model::keys::digest(vnf_class, static_cast<std::uint32_t>(hands))) &&
+         by_name(std::move(found)) == by_name(wanted);
+}
+
+digest_actor::candidates digest_actor::candidates_of(const class_state& state) const {
+  candidates all;
   bool capacities_known = true;
   for (const auto& [key, status] : state.instances) {
     const auto place = instances_.find(model::keys::instance(status.instance));
@@ -135,29 +215,21 @@ std::vector<model::class_digest> digest_actor::digests_of(const std::string& vnf
     return std::tuple<double, const std::string&>{load(a), a.instance} <
            std::tuple<double, const std::string&>{load(b), b.instance};
   });
-  policy::random_source random{hash_text(vnf_class, state.deals)};
-  std::vector<model::class_digest> out;
-  for (const auto& hand : policy::deal(all.size(), random)) {
-    auto& digest = out.emplace_back(model::class_digest{vnf_class, {}});
-    digest.hand = static_cast<std::uint32_t>(out.size() - 1);
-    for (const auto place : hand)
-      digest.candidates.push_back(all[place]);
-  }
-  for (auto& digest : out)
-    digest.hands = static_cast<std::uint32_t>(out.size());
-  return out;
+  return all;
 }
 
-bool digest_actor::ours(const std::string& vnf_class) const {
-  const auto slot = store::slot_of(store::table::digests, model::keys::digest(vnf_class), settings_.ring->slot_count());
-  return settings_.ring->nodes()[settings_.ring->primary(slot)].name == settings_.node;
+std::size_t digest_actor::rank_for(const std::string& vnf_class) const {
+  const auto& ring = *settings_.ring;
+  const auto slot = store::slot_of(store::table::digests, model::keys::digest(vnf_class), ring.slot_count());
+  const auto order = *ring.owners(slot, ring.nodes().size());
+  return static_cast<std::size_t>(std::ranges::find(order, settings_.node) - order.begin());
 }
 
 runtime::state_entries digest_actor::state_summary() const {
-  return {{"classes", std::to_string(classes_.size())},
-          {"instances", std::to_string(instances_.size())},
-          {"written", std::to_string(written_)},
-          {"failures", std::to_string(failures_)}};
+  const auto writing = std::ranges::count_if(classes_, [](const auto& each) { return each.second.writes; });
+  return {{"classes", std::to_string(classes_.size())}, {"writes_for", std::to_string(writing)},
+          {"take_overs", std::to_string(take_overs_)},  {"instances", std::to_string(instances_.size())},
+          {"written", std::to_string(written_)},        {"failures", std::to_string(failures_)}};
 }
 
 } // namespace glocal::actors

@@ -3,8 +3,12 @@
 // hands of at most class_digest::max_candidates (actors/policy/deal.hpp). This is what edges watch, one hand each, so
 // that 10,000 instances do not talk to 1,000 edges.
 //
-// One per store node; it writes the digests whose key's slot this node owns, about once a second while something
-// changes. Locations come from table `instances`. Nothing runs while nothing changes.
+// One per store node. Each knows all classes, and compares what table `digests` has with what it should have. The first
+// in the ring's order for a class's key writes about once a second while they differ. The others stand by: one that
+// finds a digest wrong and unchanged for a while takes over, until somebody else writes it again. So nobody has to know
+// who is alive, and two that write for a moment write much the same.
+//
+// Locations come from table `instances`. Nothing runs while nothing changes.
 
 #include "actors/model/model.hpp"
 #include "actors/store/actor_store.hpp"
@@ -29,6 +33,8 @@ struct digest_settings {
   /// The first digest of a class is what the first flows wait for, and one without an instance that went down keeps new
   /// flows off it: these are written sooner.
   std::chrono::milliseconds urgent_pace{50};
+  /// Who stands by waits for `pace`, and so long for each node before it: about what a fail-over of the store takes.
+  std::chrono::milliseconds patience{1000};
 };
 
 class digest_actor final : public runtime::observed_actor {
@@ -42,27 +48,46 @@ public:
 private:
   struct class_state {
     std::map<std::string, model::instance_status> instances; ///< by key in table `status`
-    std::vector<std::string> written;                        ///< encoded, by hand; empty before the first write
     std::uint64_t deals = 0;
+    /// Nodes before this one.
+    std::size_t rank = 0;
+    /// Else it stands by.
+    bool writes = false;
+    /// The first hand that it wrote last.
+    std::string written;
   };
+  using candidates = std::vector<model::class_digest::candidate>;
 
+  void watch(store::table of, void (digest_actor::*on_change)(const store::watch_event&));
+  void on_digest(const store::watch_event& event);
   void on_status(const store::watch_event& event);
   void on_instance(const store::watch_event& event);
   void mark(const std::string& vnf_class, bool is_urgent = false);
   void publish();
-  /// Writes the hands that changed, and erases those that are no more.
+  /// Writes its hands, and erases those that are no more.
   void publish(const std::string& vnf_class, class_state& state);
-  [[nodiscard]] std::vector<model::class_digest> digests_of(const std::string& vnf_class,
-                                                            const class_state& state) const;
-  [[nodiscard]] bool ours(const std::string& vnf_class) const;
+  void stand_by(const std::string& vnf_class);
+  void take_over();
+  /// Least loaded first.
+  [[nodiscard]] candidates candidates_of(const class_state& state) const;
+  /// Whether the store has just these, however they are dealt.
+  [[nodiscard]] bool is_stored(const std::string& vnf_class, const candidates& wanted) const;
+  [[nodiscard]] std::size_t rank_for(const std::string& vnf_class) const;
 
   const digest_settings settings_;
   actor_store store_;
+  /// Those that have had a status.
   std::map<std::string, class_state> classes_;
+  /// Table `digests`.
+  std::map<std::string, std::string> stored_;
+  /// Tables whose watches have not been live yet, and those whose watches are not now.
+  std::set<store::table> unread_, doubtful_;
+  /// Classes that another is to write, and since when it has not.
+  std::map<std::string, store::timestamp> awaited_;
   std::map<std::string, model::vnf_instance> instances_;
   std::set<std::string> dirty_;
-  bool publish_pending_ = false, is_urgent_ = false;
-  std::uint64_t written_ = 0, failures_ = 0;
+  bool publish_pending_ = false, is_urgent_ = false, is_standing_by_ = false;
+  std::uint64_t written_ = 0, failures_ = 0, take_overs_ = 0;
 };
 
 } // namespace glocal::actors

@@ -15,9 +15,26 @@ namespace {
 
 struct digest_cluster : store_cluster {
   digest_cluster() {
-    for (auto& [name, host] : hosts)
-      sim.own(sim.system().spawn<digest_actor>(digest_settings{ring, name}, add_client(host.transport)));
+    for (const auto& [name, host] : hosts)
+      start_digests(name);
     sim.run();
+  }
+  void start_digests(const std::string& node) {
+    digests[node] = sim.own(sim.system().spawn<digest_actor>(digest_settings{ring, node}, hosts.at(node).client));
+  }
+  /// In the order in which they write its digest.
+  [[nodiscard]] std::vector<store::node_name> writers_of(const std::string& vnf_class) const {
+    return *ring->owners(store::slot_of(table::digests, model::keys::digest(vnf_class), ring->slot_count()), 3);
+  }
+  void end_digests(const std::string& node) {
+    caf::anon_send_exit(digests.extract(node).mapped(), caf::exit_reason::kill);
+    sim.run();
+  }
+  std::uint64_t sum(const std::string& what) {
+    std::uint64_t out = 0;
+    for (const auto& each : states("digests", what))
+      out += std::stoull(each);
+    return out;
   }
   void place(const std::string& instance, const std::string& vnf_class, const std::string& node) {
     put(table::instances, model::keys::instance(instance),
@@ -45,6 +62,8 @@ struct digest_cluster : store_cluster {
       out += each.instance + "@" + each.node + ":" + std::to_string(each.flows) + " ";
     return out;
   }
+
+  std::map<std::string, caf::actor> digests;
 };
 
 } // namespace
@@ -103,14 +122,85 @@ TEST_CASE_METHOD(digest_cluster, "one node writes a class's digest, and only whe
     report("fw-1", "fw", 1, true, i);
     sim.advance(1500ms);
   }
-  std::uint64_t written = 0;
-  sim.observatory().refresh();
-  sim.run();
-  for (const auto& record : sim.observatory().snapshot())
-    for (const auto& [name, value] : record.state)
-      if (record.kind == "digests" && name == "written")
-        written += std::stoull(value);
-  CHECK(written == 1);
+  CHECK(sum("written") == 1);
+}
+
+TEST_CASE_METHOD(digest_cluster, "while its writer is there nobody else writes a digest, whether loads change or not") {
+  const auto count = GENERATE(1, 70);
+  for (int i = 0; i < count; ++i) {
+    place(std::to_string(i), "fw", "dc1");
+    report(std::to_string(i), "fw", 1);
+  }
+  for (std::uint64_t i = 2; i < 20; ++i) {
+    report("0", "fw", i, true, i);
+    sim.advance(700ms);
+  }
+  sim.advance(2s);
+  const auto written = sum("written");
+  sim.advance(20s);
+  CHECK(sum("written") == written);
+  CHECK(sum("take_overs") == 0);
+}
+
+TEST_CASE_METHOD(digest_cluster, "a digest goes on without the node that wrote it, until that is back") {
+  place("fw-1", "fw", "dc1");
+  place("fw-2", "fw", "dc2");
+  report("fw-1", "fw", 1);
+  report("fw-2", "fw", 2);
+  sim.advance(1500ms);
+  const auto writers = writers_of("fw");
+  const bool is_cut_off = GENERATE(false, true);
+  if (is_cut_off) {
+    report("fw-1", "fw", 7, true, 2); // which it tries to write
+    sim.advance(100ms);
+    sim.network().partition({{writers[0]}, {writers[1], writers[2], "e1"}});
+  } else {
+    end_digests(writers[0]);
+    kill(writers[0]);
+  }
+  sim.advance(8s);
+  // The client finds out who serves its slots now.
+  for (const auto& [in, key] :
+       {std::pair{table::status, "fw/fw-1"}, {table::status, "fw/fw-2"}, {table::digests, "fw"}})
+    REQUIRE(op(store::get_op{in, key}));
+  report("fw-1", "fw", 1, false, 3);
+  sim.advance(2500ms);
+  CHECK(digest("fw") == "fw-2@dc2:2 ");
+  report("fw-2", "fw", 2, false, 2);
+  sim.advance(60ms);
+  CHECK(digest("fw").empty());
+
+  store::contract_copy copy;
+  (void)user->watch(table::digests, "fw", [&](const store::watch_event& event) { copy.apply(event); });
+  if (is_cut_off) {
+    sim.network().heal();
+  } else {
+    start(writers[0]);
+    start_digests(writers[0]);
+  }
+  await_whole();
+  sim.advance(5s);
+  CHECK(copy.count(store::watch_event::kind::put) == 1); // nothing that it knew before
+  report("fw-1", "fw", 5, true, 4);
+  sim.advance(2500ms);
+  CHECK(digest("fw") == "fw-1@dc1:5 ");
+  const auto written = sum("written");
+  report("fw-1", "fw", 6, true, 5);
+  sim.advance(5s);
+  CHECK(sum("written") == written + 1);
+}
+
+TEST_CASE_METHOD(digest_cluster, "the last node that is left writes all digests, and mends one that was overwritten") {
+  const auto writers = writers_of("fw");
+  end_digests(writers[0]);
+  end_digests(writers[1]);
+  place("fw-1", "fw", "dc1");
+  report("fw-1", "fw", 1);
+  sim.advance(3500ms);
+  CHECK(digest("fw") == "fw-1@dc1:1 ");
+  put(table::digests, "fw", "garbage");
+  sim.advance(3500ms);
+  CHECK(digest("fw") == "fw-1@dc1:1 ");
 }
 
 TEST_CASE_METHOD(digest_cluster, "a class with more instances than a digest holds is dealt into hands of equal load") {

@@ -1,5 +1,5 @@
-"""All store nodes are killed under traffic: established flows go on, new ones are refused by policy within a bounded time
-and counted, nothing stays held, and the command line says what is missing."""
+"""A store node is killed, and others write its digests. Then all are killed under traffic: established flows go on, new ones are
+refused by policy within a bounded time and counted, nothing stays held, and the command line says what is missing."""
 
 import json
 import pathlib
@@ -10,15 +10,15 @@ import time
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts" / "demo.d"))
 
 from figure3 import CLUSTER, CONFIG, EDGES, GOOD, WebSites  # noqa: E402
-from lab import GLOCAL, Failure, await_edges, daemons, glocal, in_host, run_scenario  # noqa: E402
+from lab import GLOCAL, Failure, await_edges, daemons, eventually, glocal, glocal_json, in_host, run_scenario  # noqa: E402
 
 DECIDER = "sub-edge"
 STORES = ("store1", "store2", "store3")
 
 
-def kill_stores():
+def kill_stores(names):
     for line in daemons(CLUSTER):
-        if any(f"--node {name}" in line for name in STORES):
+        if any(f"--node {name}" in line for name in names):
             # Its keeper is one of them, and takes the node along: that may be gone when its turn comes.
             subprocess.run(["kill", "-9", line.split()[0]], check=False, stderr=subprocess.DEVNULL)
 
@@ -28,11 +28,32 @@ def edge_status():
     return next(node for node in nodes if node["node"] == DECIDER)["edge"]
 
 
+def check_digests_go_on(report):
+    def writes(node):
+        return glocal_json("actors", "show", "store/digests", "--node", node)["actors"][0]["state"]["writes_for"] != "0"
+
+    def versions():
+        in_host("subscriber", "curl", "--silent", "--max-time", "8", f"http://{GOOD}/body.bin", "--output", "/dev/null", check=False)
+        rows = glocal("scan", "digests", "-o", "json", check=False)
+        return {row["key"]: row["version"] for row in map(json.loads, rows.stdout.splitlines())} if rows.returncode == 0 else {}
+
+    def have_all_changed():
+        now = versions()
+        return all(now.get(key, 0) > version for key, version in before.items())
+
+    writer = next(filter(writes, STORES[1:]))  # the first has the register, without which no slot fails over
+    kill_stores([writer])
+    before = eventually(versions, "the slots fail over")
+    eventually(have_all_changed, f"digests follow the load without {writer}", 60)
+    report.check(len(before) > 1, "all digests follow the load when a node that wrote some is dead", f"{writer}; {', '.join(before)}")
+
+
 def run(report, directory):
     web = WebSites(directory)
     glocal("up", CONFIG)
     await_edges(EDGES, "web")
     web.start()
+    check_digests_go_on(report)
     body = directory / "long.bin"
     # A megabyte at 200 kB/s: under way for as long as the rest of this takes.
     download = subprocess.Popen([GLOCAL, "exec", "subscriber", "--", "curl", "--silent", "--limit-rate", "200k", "--max-time",
@@ -43,7 +64,7 @@ def run(report, directory):
             raise Failure("the long download did not begin")
         time.sleep(0.05)
 
-    kill_stores()
+    kill_stores(STORES)
     began = time.monotonic()
     refused = in_host("subscriber", "curl", "--silent", "--max-time", "8", f"http://{GOOD}/body.bin", "--output", "/dev/null",
                       check=False)
