@@ -242,11 +242,12 @@ void slot_table::take_back(link_page page) {
     return;
   auto& known = ended->second.links[in];
   const auto& rows = rows_of(in);
-  for (auto& [version, key] : page.links) {
+  for (auto& link : page.links) {
+    const auto& [version, key] = link;
     known.unread = version + 1;
     const auto* row = rows.memory.find(key);
     if (row != nullptr ? row->now.version() == version : !rows.erased->has(key, flushed_))
-      known.keys.emplace_hint(known.keys.end(), version, std::move(key));
+      known.keys.insert(known.keys.end(), std::move(link));
   }
   if (page.is_all)
     known.are_all_at = flushed_;

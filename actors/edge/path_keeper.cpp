@@ -188,7 +188,7 @@ void path_keeper::apply(std::vector<path_steering::change> changes, std::uint64_
     return store::compare_and_set_op{store::table::paths, model::keys::path(change.path.id), model::encode(change.path),
                                      change.expected};
   };
-  store::send_in_batches(std::move(changes), write, [this, &counted](store::batch operations, auto some) {
+  store::send_in_batches(std::move(changes), write, [this, &counted](auto operations, auto some) {
     store_.execute(std::move(operations), [this, &counted, some = std::move(some)](
                                               const expected<std::vector<store::op_result>, store::store_error>& done) {
       for (const auto& change : some)

@@ -323,7 +323,7 @@ void service_module::publish(std::vector<proposed_flow> flows) {
     return store::put_if_absent_op{store::table::flows, model::keys::flow(flow.packet.tenant, flow.packet.tuple),
                                    records_.encode(flow.path, flow.packet.tuple, flow.packet.tenant), settings_.lease};
   };
-  store::send_in_batches(std::move(flows), publication, [this](store::batch operations, auto some) {
+  store::send_in_batches(std::move(flows), publication, [this](auto operations, auto some) {
     // Each flow goes on when its own store node has answered: when those of a burst waited for the slowest of all
     // nodes, half of the new flows took a quarter longer.
     const auto sent = proposed_.insert(proposed_.end(), std::move(some));

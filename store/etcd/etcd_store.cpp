@@ -6,6 +6,8 @@
 #include "store/slots.hpp"
 
 #include <algorithm>
+#include <functional>
+#include <iterator>
 #include <set>
 
 namespace glocal::store {
@@ -180,9 +182,9 @@ void etcd_store::land(const std::shared_ptr<flight>& landed) {
     one.may_have_happened |= got.may_have_happened;
   // Those for which it says so go again, before all others. The rest stays in `items`.
   const auto repeat = [&](const auto& is_due) {
-    const auto due = std::ranges::stable_partition(items, std::not_fn(is_due));
-    lane.queue.insert(lane.queue.begin(), std::move_iterator{due.begin()}, std::move_iterator{due.end()});
-    items.erase(due.begin(), due.end());
+    const auto due = std::stable_partition(items.begin(), items.end(), std::not_fn(is_due));
+    lane.queue.insert(lane.queue.begin(), std::move_iterator{due}, std::move_iterator{items.end()});
+    items.erase(due, items.end());
   };
   if (landed->results) {
     for (std::size_t i = 0; i < items.size(); ++i) {
