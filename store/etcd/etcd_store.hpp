@@ -5,7 +5,8 @@
 //   a key has its lane, so that what is done to it happens in its caller's order.
 // - All watches share one stream; each begins with a snapshot. Store nodes write heartbeats into etcd, which every
 //   stream hears: one that is silent for `silence_limit`, as a member cut off from the others is, makes the watches
-//   suspect and is opened at the next endpoint. What etcd has compacted meanwhile is told as a resync.
+//   suspect and is opened at the next endpoint: later each time that happens again, as an etcd is also silent while it
+//   prepares a large revision. What etcd has compacted meanwhile is told as a resync.
 // - An answer that was lost is asked for again, as store_client does: a conditional write that finds its own value
 //   succeeded, and one that finds another's, where entries are changed, does not know. Tables that are volatile are not
 //   asked again, nor are writes that are to happen at most once. An answer that is too large counts as lost, and its
@@ -133,6 +134,8 @@ private:
   void hear_heartbeat(revision at);
   void hear_canceled(watch_id id);
   void become_live(open_watch& watch);
+  /// Opens the stream elsewhere, if it has been silent for too long. @return whether it has.
+  bool leave_silent_stream();
   void deliver(const open_watch& watch, std::vector<watch_event> events);
 
   const etcd_store_settings settings_;
@@ -142,6 +145,10 @@ private:
   std::map<watch_id, std::shared_ptr<open_watch>> watches_;
   watch_id next_watch_;
   timestamp now_{}, heard_{};
+  /// When the stream was last left for its silence, and how often lately; whether it has said anything since.
+  timestamp left_{};
+  unsigned times_left_ = 0;
+  bool has_spoken_ = false;
   std::uint64_t ticks_ = 0;
   bool answers_ = true;
   counters counters_;

@@ -14,6 +14,9 @@ namespace {
 /// first of a body's requests, and what it has not read of the body by then may be lost to it (net/http of Go says so).
 constexpr std::size_t heartbeats_to_begin = 4;
 constexpr std::uint64_t ticks_to_live = 2;
+/// Of the silence after which a stream is left; it begins anew when none was for so long.
+constexpr unsigned most_doublings = 4;
+constexpr std::chrono::minutes doubled_for{2};
 
 } // namespace
 
@@ -41,6 +44,8 @@ struct etcd_store::open_watch {
   std::map<std::string, revision> known;
   /// As it was told.
   bool live = false;
+  /// It became suspect on the connection that there still is.
+  bool awaits_heartbeat = false;
   /// Of joined ones that are not live: they are when the stream has come so far, some ticks after this one.
   std::optional<revision> live_at;
   std::uint64_t begun_at_tick = 0;
@@ -264,6 +269,12 @@ void etcd_store::hear_created(watch_id id, revision now_at) {
 
 void etcd_store::hear_heartbeat(revision at) {
   heard_ = now_;
+  has_spoken_ = true;
+  for (const auto& [id, watch] : watches_)
+    if (std::exchange(watch->awaits_heartbeat, false) && !watch->live && watch->state == open_watch::phase::joined) {
+      watch->live_at = at;
+      watch->begun_at_tick = ticks_;
+    }
   // One that began with a backlog is told of it by another part of etcd, within some tenths of a second: whole ticks.
   for (const auto id : [&] {
          std::vector<watch_id> ready;
@@ -311,6 +322,20 @@ void etcd_store::deliver(const open_watch& watch, std::vector<watch_event> event
   held->on_events(std::move(events));
 }
 
+/// Each new connection has an etcd prepare the same changes again. Where that took longer than the limit, as for a
+/// lease of 50,000 rows on a busy machine, none of them ever came.
+bool etcd_store::leave_silent_stream() {
+  if (now_ - left_ > doubled_for)
+    times_left_ = 0;
+  const auto doublings = has_spoken_ ? std::min(times_left_, most_doublings) : 0;
+  if (now_ - heard_ <= settings_.silence_limit * (1 << doublings))
+    return false;
+  shared_->client->restart(shared_->stream, true);
+  left_ = heard_ = now_; // the next endpoint has as long
+  times_left_ += std::exchange(has_spoken_, false) ? 1 : 0;
+  return true;
+}
+
 void etcd_store::tick(timestamp now) {
   now_ = now;
   ++ticks_;
@@ -331,8 +356,9 @@ void etcd_store::tick(timestamp now) {
       doubtful.push_back(id);
   }
   if (is_silent) {
-    shared_->client->restart(shared_->stream, true);
-    heard_ = now; // the next endpoint has as long
+    const bool stays = !leave_silent_stream();
+    for (const auto& [id, watch] : watches_)
+      watch->awaits_heartbeat = stays && (watch->live || watch->awaits_heartbeat);
   }
   for (const auto id : due)
     take_snapshot(id);

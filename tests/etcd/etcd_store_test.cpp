@@ -191,6 +191,12 @@ TEST_CASE("a watch of an etcd that says nothing is suspect after three seconds, 
   REQUIRE(fixture.op(put_op{table::paths, "p", "1"}));
   fixture.run_until_idle();
   CHECK(copy.rows == rows{{"p", "1"}});
+
+  // The next time it is waited for on the connection that there is.
+  etcd.at(0).stop();
+  fixture.run_until([&] { return copy.last_mark() == watch_event::kind::suspect; });
+  etcd.at(0).resume();
+  fixture.run_until([&] { return copy.last_mark() == watch_event::kind::live; });
 }
 
 TEST_CASE("a watch that etcd has compacted away begins anew, and says so") {
@@ -414,7 +420,8 @@ TEST_CASE("gets that find more than one answer may have fail nobody else") {
 
 TEST_CASE("a watcher hears of the end of a lease whose rows fill the largest message of an etcd") {
   const auto lab = new_cluster();
-  etcd_store_fixture fixture{one_etcd().endpoints(), lab};
+  const etcd_cluster its_own{1};
+  etcd_store_fixture fixture{its_own.endpoints(), lab};
   contract_probe probe{fixture};
   constexpr lease_id lease = 7;
   constexpr std::size_t together = 128, count = 410 * together;
@@ -422,7 +429,7 @@ TEST_CASE("a watcher hears of the end of a lease whose rows fill the largest mes
   // Not by the store, whose conditions take time.
   const etcd::row_space space{lab};
   const auto before_key = R"({"request_put":{"lease":")" + std::to_string(space.to_etcd(lease)) + R"(","key":")";
-  httplib::Client direct{one_etcd().endpoints().front()};
+  httplib::Client direct{its_own.endpoints().front()};
   for (std::size_t row = 0; row < count;) {
     std::string puts;
     for (const auto end = row + together; row < end; ++row)
@@ -436,7 +443,7 @@ TEST_CASE("a watcher hears of the end of a lease whose rows fill the largest mes
     erased += std::ranges::count(events, watch_event::kind::erase, &watch_event::what);
   });
   REQUIRE_FALSE(probe.revoke(lease));
-  fixture.run_until([&] { return std::cmp_greater_equal(erased, count); });
+  fixture.run_until([&] { return std::cmp_greater_equal(erased, count); }, 120s);
 }
 
 TEST_CASE("a caller with little time does not take that of others") {
