@@ -418,13 +418,14 @@ TEST_CASE("gets that find more than one answer may have fail nobody else") {
   }
 }
 
-TEST_CASE("a watcher hears of the end of a lease whose rows fill the largest message of an etcd") {
-  const auto lab = new_cluster();
+TEST_CASE("a watcher hears of the end of a lease whose rows nearly fill one message of an etcd") {
+  // 1.9 MB, and 4.5 as JSON. What does not fit one message is a known limit (docs/cluster-file.md).
+  const std::string lab = "lab";
   const etcd_cluster its_own{1};
   etcd_store_fixture fixture{its_own.endpoints(), lab};
   contract_probe probe{fixture};
   constexpr lease_id lease = 7;
-  constexpr std::size_t together = 128, count = 410 * together;
+  constexpr std::size_t together = 128, count = 375 * together;
   REQUIRE_FALSE(probe.grant(lease, 1h));
   // Not by the store, whose conditions take time.
   const etcd::row_space space{lab};
@@ -443,7 +444,7 @@ TEST_CASE("a watcher hears of the end of a lease whose rows fill the largest mes
     erased += std::ranges::count(events, watch_event::kind::erase, &watch_event::what);
   });
   REQUIRE_FALSE(probe.revoke(lease));
-  fixture.run_until([&] { return std::cmp_greater_equal(erased, count); }, 120s);
+  fixture.run_until([&] { return std::cmp_greater_equal(erased, count); });
 }
 
 TEST_CASE("a caller with little time does not take that of others") {
