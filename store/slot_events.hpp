@@ -108,7 +108,7 @@ struct refuse_action {
 struct publish_action {
   std::vector<subscription_id> subscriptions;
   std::vector<watch_record> records;
-  /// Of a snapshot with more entries than slot_options::told_at_once, or of all of a table with cold rows: they, to be
+  /// Of a snapshot with more entries than slot_options::told_at_once, or any of a table with cold rows: they, to be
   /// read as they are needed. Each is a record (snapshot_record), and they come before the last of `records`.
   std::shared_ptr<const checkpoint> rows{};
 };

@@ -233,7 +233,7 @@ std::optional<link_order> slot_table::links_wanted(std::size_t swept) const {
   return std::nullopt;
 }
 
-/// Links that the engine gets later have higher versions, so nothing is ever read twice.
+/// Links that the engine gets later have higher versions, so reading never has to go back.
 void slot_table::take_back(link_page page) {
   const auto& [lease, in, from] = page.of.from;
   const auto ended = ended_.find(lease);

@@ -22,7 +22,7 @@ namespace {
 constexpr auto pause = 50ms;
 constexpr long max_connections_per_endpoint = 16;
 /// Lines of a stream. An etcd cuts the changes of one revision, as of a lease that ends, into messages of 2 MiB unless
-/// told otherwise; as JSON those of short keys are three times as long.
+/// told otherwise; as JSON those of short keys are two to three times as long.
 constexpr std::size_t max_line_bytes = std::size_t{16} << 20;
 
 /// Else the kernel goes on sending a call that was given up, for a minute and more: a write would arrive when the link
