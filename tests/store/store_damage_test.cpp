@@ -187,12 +187,23 @@ TEST_CASE("cold rows that a node's disk does not give are read at the others, an
   });
 
   INFO("a watch that begins");
-  victim = (victim + 1) % cluster.size(); // the client has not learnt to avoid that one
-  while_it_hangs(victim, [&] {
+  {
+    // A node may be asked for few slots, and need no disk for these: the victim is one that the watch does wait for.
+    for (std::size_t node = 0; node < cluster.size(); ++node)
+      cluster.break_disk(node, ETIMEDOUT, ".sst");
     const key_count all{cluster, key_count::watch, ""};
-    cluster.await(patience, "not all rows come", [&] { return all.is_complete(rows + news); });
-    CHECK(cluster.is_stalled(victim));
-  });
+    cluster.await(patience, "nothing is said", [&] {
+      victim = (victim + 1) % cluster.size();
+      return cluster.is_stalled(victim);
+    });
+    for (std::size_t node = 0; node < cluster.size(); ++node)
+      if (node != victim)
+        cluster.mend_disk(node);
+    while_it_hangs(victim, [&] {
+      cluster.await(patience, "not all rows come", [&] { return all.is_complete(rows + news); });
+      CHECK(cluster.is_stalled(victim));
+    });
+  }
 
   INFO("a scan");
   victim = busiest(cluster);
