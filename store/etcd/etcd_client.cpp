@@ -1,5 +1,7 @@
 #include "store/etcd/etcd_client.hpp"
 
+#include "store/etcd/etcd_codec.hpp"
+
 #include <curl/curl.h>
 
 #include <algorithm>
@@ -21,9 +23,9 @@ namespace {
 /// After every endpoint has failed once, and between connections of a stream.
 constexpr auto pause = 50ms;
 constexpr long max_connections_per_endpoint = 16;
-/// Lines of a stream. An etcd cuts the changes of one revision, as of a lease that ends, into messages of 2 MiB unless
-/// told otherwise; as JSON those of short keys are two to three times as long.
-constexpr std::size_t max_line_bytes = std::size_t{16} << 20;
+/// A line of a stream is as long as its changes are many, as of a lease that ends. It is given in fragments of this
+/// size, and has the bound where one event fills it.
+constexpr std::size_t fragment_bytes = std::size_t{1} << 20, max_line_bytes = std::size_t{16} << 20;
 
 /// Else the kernel goes on sending a call that was given up, for a minute and more: a write would arrive when the link
 /// is back, after its row was written again and erased.
@@ -70,6 +72,8 @@ public:
     line_callback on_line{};
     clock::time_point deadline{}, not_before{};
     std::size_t attempts = 0, endpoint = 0;
+    /// Of `answer`, when it could not be cut.
+    std::size_t uncut_bytes = 0;
     bool may_have_happened = false, overflowed = false;
     stream_id id = 0;
     worker* owner = nullptr;
@@ -123,9 +127,14 @@ private:
       if (!self.on_line(std::string_view{self.answer}.substr(begin, end - begin)))
         return 0;
       begin = end + 1;
+      self.uncut_bytes = 0;
     }
     self.answer.erase(0, begin);
-    return size;
+    if (self.answer.size() < self.uncut_bytes + fragment_bytes)
+      return size;
+    const auto fragment = etcd::take_fragment(self.answer);
+    self.uncut_bytes = fragment ? 0 : self.answer.size();
+    return !fragment || self.on_line(*fragment) ? size : 0;
   }
 
   void run() {
@@ -186,6 +195,7 @@ private:
     if (at->is_stream())
       at->body = at->source();
     at->answer.clear();
+    at->uncut_bytes = 0;
     at->overflowed = false;
     at->endpoint = preferred_;
     const auto url = settings_.endpoints[at->endpoint] + at->path;

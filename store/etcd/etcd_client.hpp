@@ -46,7 +46,7 @@ public:
   using reply_callback = std::function<bool(reply)>;
   /// Status of a reply whose body was larger than max_answer_bytes, of which nothing is kept.
   static constexpr long too_large = 413;
-  /// A line of a stream; false ends this connection of it.
+  /// A line of a stream, or a fragment of a long one (etcd::take_fragment); false ends this connection of it.
   using line_callback = std::function<bool(std::string_view)>;
   /// What a stream asks for, each time it is opened.
   using body_source = std::function<std::string()>;

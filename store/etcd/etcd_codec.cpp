@@ -197,4 +197,16 @@ std::optional<answer<watch_changes>> decode_watch(std::string_view line, std::st
   return out;
 }
 
+/// Keys and values are base64: braces are never inside a string.
+std::optional<std::string> take_fragment(std::string& begun) {
+  constexpr std::string_view events_begin = R"("events":[)", between_events = "}},";
+  const auto name = begun.find(events_begin), last = begun.rfind(between_events);
+  if (name == std::string::npos || last == std::string::npos || last < name || begun.find(R"("watch_id":)") > name)
+    return std::nullopt;
+  const auto first = name + events_begin.size(), rest = last + between_events.size();
+  auto out = begun.substr(0, rest - 1) + R"(],"fragment":true}})";
+  begun.erase(first, rest - first);
+  return out;
+}
+
 } // namespace glocal::store::etcd

@@ -48,4 +48,12 @@ struct watch_changes {
 /// Keys that are not ours are left out.
 [[nodiscard]] std::optional<answer<watch_changes>> decode_watch(std::string_view line, std::string_view prefix);
 
+/// Takes the events that are whole out of a watch's line that has not ended yet, and gives them as a line of their own
+/// that says "fragment". `begun` stays a line's beginning, of the same watch. None when no event is followed by a comma
+/// yet, or the watch is not named before them. O(size of `begun`).
+///
+/// An etcd would cut them if asked, but measures the whole fragment anew for each event (sendFragments of its v3rpc):
+/// the end of a lease of 52,000 rows took a busy 3.4 more than two minutes.
+[[nodiscard]] std::optional<std::string> take_fragment(std::string& begun);
+
 } // namespace glocal::store::etcd

@@ -31,6 +31,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       if (auto heard = etcd::decode_changes(line))
         for (auto& change : heard->value.changes)
           (void)etcd::event_of(std::move(change), space, {2, table::paths, "", 1});
+    if (auto begun = result; etcd::take_fragment(begun) && begun.size() >= result.size())
+      std::abort();
     (void)etcd::decode_keepalive(result, 7);
     (void)etcd::fault_of(text);
   }

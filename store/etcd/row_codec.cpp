@@ -237,8 +237,7 @@ std::optional<answer<found_rows>> decode_range(std::string_view body, const row_
 
 std::string watch_requests(const row_space& space, const std::vector<watched_rows>& watches) {
   const auto create = [](watch_id id, const std::string& key, const std::string& end, revision from) {
-    json out{
-        {"key", to_base64(key)}, {"range_end", to_base64(end)}, {"watch_id", std::to_string(id)}, {"fragment", true}};
+    json out{{"key", to_base64(key)}, {"range_end", to_base64(end)}, {"watch_id", std::to_string(id)}};
     if (from != 0)
       out["start_revision"] = std::to_string(from);
     return json{{"create_request", std::move(out)}}.dump() + "\n";

@@ -73,7 +73,7 @@ struct heard_changes {
   /// As of the node that serves the stream.
   revision at = 0;
   bool created = false, canceled = false;
-  /// More of the last revision follows.
+  /// More of the last revision may follow.
   bool fragment = false;
   struct change {
     bool is_put = false;

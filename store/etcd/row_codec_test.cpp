@@ -4,6 +4,8 @@
 
 #include <catch2/catch.hpp>
 
+#include <set>
+
 using namespace glocal;
 using namespace glocal::store;
 using namespace glocal::store::etcd;
@@ -134,6 +136,34 @@ TEST_CASE("changes are read, and those of other keys are none of a watch's") {
   CHECK(erase->at == 8);
   CHECK_FALSE(decode_changes(R"({"error":{"grpc_code":14}})"));
   CHECK_FALSE(decode_changes(R"({"result":{)" + answer_header + R"(,"events":[{}]}})"));
+}
+
+TEST_CASE("a line that is cut, wherever it has come to, has the same changes in its two parts") {
+  const std::string comma = GENERATE(",", ", "); // the gateway of etcd 3.6 writes either
+  const auto erase = R"({"type":"DELETE","kv":{"key":")" + coded(table::paths, "b") + R"(","mod_revision":"8"}})";
+  const auto events = R"("events":[{"kv":)" + row(table::paths, "a") + "}" + comma + erase + comma + erase + "]";
+  const auto line = R"({"result":{)" + answer_header + R"(,"watch_id":"5",)" + events + "}}";
+  std::set<std::size_t> taken;
+  for (std::size_t come = 0; come <= line.size(); ++come) {
+    CAPTURE(come);
+    auto begun = line.substr(0, come);
+    std::vector<revision> told;
+    const auto hear = [&](const std::string& part, bool is_fragment) {
+      const auto heard = decode_changes(part);
+      REQUIRE((heard && heard->value.id == 5 && heard->value.fragment == is_fragment));
+      REQUIRE_FALSE(heard->value.changes.empty());
+      for (const auto& change : heard->value.changes)
+        told.push_back(change.at);
+    };
+    if (const auto fragment = take_fragment(begun))
+      hear(*fragment, true);
+    taken.insert(told.size());
+    hear(begun + line.substr(come), false);
+    CHECK(told == std::vector<revision>{7, 8, 8});
+  }
+  CHECK(taken == std::set<std::size_t>{0, 1, 2});
+  auto of_nobody_yet = R"({"result":{)" + answer_header + "," + events;
+  CHECK_FALSE(take_fragment(of_nobody_yet));
 }
 
 TEST_CASE("a lease that is gone has no time left") {

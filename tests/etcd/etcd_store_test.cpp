@@ -418,15 +418,16 @@ TEST_CASE("gets that find more than one answer may have fail nobody else") {
   }
 }
 
-TEST_CASE("a watcher hears of the end of a lease whose rows nearly fill one message of an etcd") {
-  // 1.9 MB, and 4.5 as JSON. What does not fit one message is a known limit (docs/cluster-file.md).
+TEST_CASE("a watcher hears of the end of a lease whose rows are more than a line may hold") {
+  // One revision: more short keys than an etcd would put in one fragment, and long ones that make it 20 MB of JSON.
   const std::string lab = "lab";
   const etcd_cluster its_own{1};
   etcd_store_fixture fixture{its_own.endpoints(), lab};
   contract_probe probe{fixture};
   constexpr lease_id lease = 7;
-  constexpr std::size_t together = 128, count = 375 * together;
+  constexpr std::size_t together = 128, short_ones = 410 * together, count = 500 * together;
   REQUIRE_FALSE(probe.grant(lease, 1h));
+  const auto key = [](std::size_t row) { return std::string(row < short_ones ? 0 : 1000, 'k') + std::to_string(row); };
   // Not by the store, whose conditions take time.
   const etcd::row_space space{lab};
   const auto before_key = R"({"request_put":{"lease":")" + std::to_string(space.to_etcd(lease)) + R"(","key":")";
@@ -434,10 +435,10 @@ TEST_CASE("a watcher hears of the end of a lease whose rows nearly fill one mess
   for (std::size_t row = 0; row < count;) {
     std::string puts;
     for (const auto end = row + together; row < end; ++row)
-      puts += ',' + before_key + glocal::to_base64(space.prefix_of(table::user) + std::to_string(row)) + "\"}}";
+      puts += ',' + before_key + glocal::to_base64(space.prefix_of(table::user) + key(row)) + "\"}}";
     (void)direct.Post("/v3/kv/txn", R"({"success":[)" + puts.substr(1) + "]}", "application/json");
   }
-  const auto last = fixture.op(get_op{table::user, std::to_string(count - 1)});
+  const auto last = fixture.op(get_op{table::user, key(count - 1)});
   REQUIRE((last && last->ok()));
   std::ptrdiff_t erased = 0;
   (void)fixture.etcd().watch(table::user, "", last->found->version, [&](const std::vector<watch_event>& events) {
