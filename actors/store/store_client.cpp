@@ -13,6 +13,7 @@ namespace glocal::actors {
 namespace messages = store_messages;
 using store::frame_kind;
 using store::store_error;
+using namespace std::chrono_literals;
 
 namespace {
 
@@ -245,10 +246,11 @@ void store_client::send_flight(std::size_t node) {
   const auto items = std::move(lane.queue.front().items);
   lane.queue.pop_front();
   const auto begun = now();
-  auto deadline = store::timestamp::max();
+  auto first_deadline = store::timestamp::max(), last_deadline = begun;
   std::erase_if(*items, [&](item& each) {
     if (each.owner->deadline > begun) {
-      deadline = std::min(deadline, each.owner->deadline);
+      first_deadline = std::min(first_deadline, each.owner->deadline);
+      last_deadline = std::max(last_deadline, each.owner->deadline);
       return false;
     }
     fail(each, each.repeated ? store_error::timeout : store_error::unavailable);
@@ -269,30 +271,52 @@ void store_client::send_flight(std::size_t node) {
     lane.patient.emplace(frame, items);
     delayed_send(this, settings_.attempt_timeout, messages::run{[this, node, frame] { give_up_on(node, frame); }});
   }
+  const auto wait = std::max(settings_.attempt_timeout, is_patient ? time_until(last_deadline) : 0ms);
+  if (time_until(first_deadline) < wait)
+    leave_at(first_deadline, items);
   const auto leave_lane = [this, node, frame, is_patient] {
     if (!is_patient || lanes_[node].patient.erase(frame) > 0)
       --lanes_[node].flights;
   };
   runtime::request(
       this, transport_, address_of(node),
-      runtime::make_message(static_cast<std::uint16_t>(frame_kind::batch_request), store::encode(operations)),
-      is_patient ? std::chrono::ceil<std::chrono::milliseconds>(deadline - begun) : attempt_time(deadline))
+      runtime::make_message(static_cast<std::uint16_t>(frame_kind::batch_request), store::encode(operations)), wait)
       .then(
           [this, node, items, ticket, leave_lane](const runtime::wire_message& reply) {
             round_.answered(node, ticket, now());
             leave_lane();
             land(node, items, reply);
+            items->clear();
           },
           [this, node, items, ticket, leave_lane](const caf::error& fault) {
             const auto attempt = classify(fault);
             round_.end(ticket);
             leave_lane();
             if (attempt.retry)
-              return crash(node, items, attempt.why, attempt.may_have_happened);
-            for (auto& one : *items)
-              fail(one, attempt.why);
+              crash(node, items, attempt.why, attempt.may_have_happened);
+            else
+              fail(items, attempt.why);
+            items->clear();
             wake_flush();
           });
+}
+
+void store_client::leave_at(store::timestamp deadline, flight items) {
+  delayed_send(this, time_until(deadline), messages::run{[this, items = std::move(items)] {
+                 auto next = store::timestamp::max();
+                 for (auto& one : *items) {
+                   if (one.has_left())
+                     continue;
+                   if (one.owner->deadline > now()) {
+                     next = std::min(next, one.owner->deadline);
+                     continue;
+                   }
+                   fail(one, store_error::timeout);
+                   one.owner = nullptr;
+                 }
+                 if (next != store::timestamp::max())
+                   leave_at(next, items);
+               }});
 }
 
 void store_client::give_up_on(std::size_t node, std::uint64_t frame) {
@@ -316,11 +340,8 @@ void store_client::land(std::size_t node, const flight& items, const runtime::wi
                      (!*decoded || (*decoded)->results.size() == items->size());
   if (sound && !*decoded && worth_a_retry(decoded->error()))
     return crash(node, items, decoded->error(), false);
-  if (!sound || !*decoded) {
-    for (auto& one : *items)
-      fail(one, sound ? decoded->error() : store_error::invalid);
-    return;
-  }
+  if (!sound || !*decoded)
+    return fail(items, sound ? decoded->error() : store_error::invalid);
   auto& outcome = **decoded;
   lanes_[node].failed.reset();
   struct verdict {
@@ -336,6 +357,8 @@ void store_client::land(std::size_t node, const flight& items, const runtime::wi
   for (std::size_t i = 0; i < items->size(); ++i) {
     auto& one = (*items)[i];
     auto& result = outcome.results[i];
+    if (one.has_left())
+      continue;
     if (const auto fault = elsewhere.find(one.slot); fault != elsewhere.end()) {
       one.repeated |= fault->second.why == store_error::timeout;
       again(std::move(one), fault->second.why, fault->second.at_once);
@@ -370,7 +393,8 @@ void store_client::crash(std::size_t node, const flight& items, store_error why,
     note_failed(node, items);
   for (auto& one : *items) {
     one.repeated |= may_have_happened;
-    again(std::move(one), why, false);
+    if (!one.has_left())
+      again(std::move(one), why, false);
   }
 }
 
@@ -449,6 +473,12 @@ void store_client::fail(item& one, store_error why) {
     put_back(owner);
 }
 
+void store_client::fail(const flight& items, store_error why) {
+  for (auto& one : *items)
+    if (!one.has_left())
+      fail(one, why);
+}
+
 void store_client::settle(call& done) {
   --open_operations_;
   if (--done.open > 0)
@@ -477,16 +507,19 @@ void store_client::ask(std::size_t node, frame_kind kind, bytes body, store::tim
                        const std::function<void(const runtime::wire_message&)>& then,
                        const std::function<void(store_error, bool)>& otherwise) {
   ++frames_;
+  const auto wait = std::min(time_until(deadline), settings_.attempt_timeout);
+  const bool is_hasty = wait < settings_.attempt_timeout;
   runtime::request(this, transport_, address_of(node),
-                   runtime::make_message(static_cast<std::uint16_t>(kind), std::move(body)), attempt_time(deadline))
+                   runtime::make_message(static_cast<std::uint16_t>(kind), std::move(body)), wait)
       .then(
           [this, node, then](const runtime::wire_message& reply) {
             lanes_[node].failed.reset();
             then(reply);
           },
-          [this, node, otherwise](const caf::error& fault) {
+          [this, node, otherwise, is_hasty](const caf::error& fault) {
             const auto attempt = classify(fault);
-            if (attempt.retry && attempt.why != store_error::overloaded)
+            if (attempt.retry && attempt.why != store_error::overloaded &&
+                !(is_hasty && attempt.why == store_error::timeout))
               lanes_[node].failed = now();
             otherwise(attempt.why, attempt.retry);
           });
@@ -503,9 +536,8 @@ store::timestamp store_client::now() const {
   return *now_;
 }
 
-std::chrono::milliseconds store_client::attempt_time(store::timestamp deadline) const {
-  const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - now());
-  return std::clamp(left, std::chrono::milliseconds{1}, settings_.attempt_timeout);
+std::chrono::milliseconds store_client::time_until(store::timestamp deadline) const {
+  return std::max(std::chrono::ceil<std::chrono::milliseconds>(deadline - now()), 1ms);
 }
 
 void store_client::on_exit() {

@@ -15,6 +15,8 @@
 // must not overtake a newer one. Order is kept per caller and store node while nothing is retried. What found a value
 // for which the answer had no room has changed nothing, and is asked again.
 //
+// A deadline is its caller's alone: it neither ends a request that others share, nor says that a node has failed.
+//
 // Files: store_client.cpp; store_client_routes.cpp (where slots are); store_client_leases.cpp; store_client_scans.cpp.
 
 #include "actors/store/client_watches.hpp"
@@ -103,6 +105,9 @@ private:
     bool regranted = false;
     /// A later operation of its call has changed its row: to ask again would not be in their order.
     bool is_overtaken = false;
+
+    /// Its caller's time was over while it was under way. It keeps its place, as its result will.
+    [[nodiscard]] bool has_left() const noexcept { return owner == nullptr; }
   };
   /// Where a slot's primary is thought to be.
   struct route {
@@ -151,6 +156,8 @@ private:
   [[nodiscard]] bool goes_in_rounds(const lane::waiting_flight& next) const;
   void tell(const caf::actor& who, store_messages::executed_all replies);
   void send_flight(std::size_t node);
+  /// Fails those of a request under way whose deadlines come before its answer, from this one on.
+  void leave_at(store::timestamp deadline, flight items);
   /// As an attempt's time-out does, but for its operations, which go on waiting.
   void give_up_on(std::size_t node, std::uint64_t frame);
   void note_failed(std::size_t node, const flight& items);
@@ -174,6 +181,7 @@ private:
   [[nodiscard]] bool fresh(store::lease_id lease) const;
   void finish(item&& one, store::op_result result, std::size_t node);
   void fail(item& one, store::store_error why);
+  void fail(const flight& items, store::store_error why);
   void settle(call& done);
   void put_back(call& done);
   void wake_flush();
@@ -200,7 +208,7 @@ private:
   /// When this message was begun with, about: a look at the clock for each of a thousand calls took a tenth of the
   /// time.
   [[nodiscard]] store::timestamp now() const;
-  [[nodiscard]] std::chrono::milliseconds attempt_time(store::timestamp deadline) const;
+  [[nodiscard]] std::chrono::milliseconds time_until(store::timestamp deadline) const;
   [[nodiscard]] runtime::address address_of(std::size_t node) const;
 
   mutable std::optional<store::timestamp> now_;

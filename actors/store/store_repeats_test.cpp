@@ -12,15 +12,28 @@ using store::table;
 namespace {
 
 struct cluster_with_api : faulty_cluster {
-  /// As the HTTP API writes. Empty until it is answered.
-  std::shared_ptr<std::optional<store::batch_reply>> start_once(store::operation what) {
-    auto out = std::make_shared<std::optional<store::batch_reply>>();
-    sim.system().spawn([to = client, what = std::move(what), out](caf::event_based_actor* self) {
-      self->request(to, caf::infinite, store_messages::execute{{what}, 5s, true})
-          .then([out](store_messages::executed& answer) { *out = std::move(answer.reply); });
+  /// Empty until it is answered.
+  using pending = std::shared_ptr<std::optional<store::batch_reply>>;
+
+  /// All before the client has sent any.
+  std::vector<pending> start_together(const std::vector<store_messages::execute>& calls) {
+    std::vector<pending> out(calls.size());
+    std::ranges::generate(out, [] { return std::make_shared<pending::element_type>(); });
+    sim.system().spawn([&, to = client](caf::event_based_actor* self) {
+      for (std::size_t i = 0; i < calls.size(); ++i)
+        self->request(to, caf::infinite, calls[i]).then([reply = out[i]](store_messages::executed& answer) {
+          *reply = std::move(answer.reply);
+        });
     });
     sim.run();
     return out;
+  }
+  /// As the HTTP API writes.
+  pending start_once(store::operation what) { return start_together({{{std::move(what)}, 5s, true}}).front(); }
+  void delay_answers(const std::string& from, std::chrono::milliseconds by) {
+    sim.network().set_faults([=](const runtime::frame_event& frame) -> runtime::frame_verdict {
+      return {false, frame.from == from && frame.to == "e1" ? by : 0ms};
+    });
   }
 };
 
@@ -99,9 +112,7 @@ TEST_CASE_METHOD(cluster_with_api, "a write that is to happen at most once") {
     CHECK((**first).error() == store_error::timeout);
   }
   SECTION("waits for an answer that takes longer than an attempt may") {
-    sim.network().set_faults([](const runtime::frame_event& frame) -> runtime::frame_verdict {
-      return {false, frame.from == "s2" && frame.to == "e1" ? 1500ms : 0ms};
-    });
+    delay_answers("s2", 1500ms);
     const auto slow = start_once(store::put_op{table::user, key, "slow"});
     sim.advance(2s);
     REQUIRE(*slow);
@@ -133,6 +144,42 @@ TEST_CASE_METHOD(cluster_with_api, "a write that is to happen at most once") {
     REQUIRE(*read);
     CHECK((**read).value().front().code == op_code::not_found);
   }
+}
+
+TEST_CASE_METHOD(cluster_with_api, "a caller with less time than a node's answer takes fails alone") {
+  const auto key = key_at("s2", table::user);
+  REQUIRE(op(store::put_op{table::user, key, "v"})->ok());
+  const store::get_op get{table::user, key};
+  delay_answers("s2", 300ms);
+  SECTION("at its own deadline, and what shares its request is sent once") {
+    const store::put_op not_repeated{table::status, key_at("s2", table::status), "v"};
+    const auto replies = start_together({{{get}, 50ms}, {{not_repeated, get}, 2s}, {{get}, 150ms}});
+    sim.advance(100ms);
+    CHECK((*replies[0] && (**replies[0]).error() == store_error::timeout));
+    CHECK_FALSE(*replies[2]);
+    sim.advance(100ms);
+    CHECK((*replies[2] && (**replies[2]).error() == store_error::timeout));
+    sim.advance(150ms);
+    REQUIRE((*replies[1] && **replies[1]));
+    CHECK((**replies[1])->back().found->value == "v");
+  }
+  SECTION("a write that is to happen at most once") {
+    (void)start_together({{{store::put_op{table::user, key, "w"}}, 50ms, true}});
+  }
+  SECTION("a scan") {
+    sim.system().spawn([&](caf::event_based_actor* self) {
+      const auto from = store::encode_position({store::slot_of(table::user, key, ring->slot_count()), {}});
+      self->request(client, caf::infinite, store_messages::scan{table::user, key, from, 1, 50ms})
+          .then([](const store_messages::scanned& answer) { CHECK_FALSE(answer.reply); });
+    });
+  }
+  sim.advance(500ms);
+  const auto next = start_op(get);
+  sim.advance(350ms);
+  CHECK((*next && **next)); // the node is not shunned
+  sim.advance(1s);
+  for (const auto& open : states("store client", "open_operations"))
+    CHECK(open == "0");
 }
 
 TEST_CASE_METHOD(faulty_cluster,
