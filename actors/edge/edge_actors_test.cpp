@@ -422,6 +422,27 @@ TEST_CASE("a switch that is behind is given its orders later, in order") {
   CHECK(std::holds_alternative<dataplane::install_flow>(w.fast_path.orders[1]));
 }
 
+TEST_CASE("a switch that is too far behind loses flows, but no path and no service") {
+  world w;
+  w.publish_service();
+  w.fast_path.is_busy = true;
+  program_flows many;
+  many.refusals.resize(max_waiting_commands);
+  caf::anon_send(w.e1.directory->find(edge_names::switch_agent("e1")), std::move(many));
+  w.raise(connection);
+  auto other = w.web;
+  other.name = "other";
+  other.tenant = 9;
+  w.put(store::table::catalogue, model::keys::service(other.name), model::encode(other));
+  w.fast_path.is_busy = false;
+  w.pass(1s);
+  CHECK(w.fast_path.all<dataplane::install_flow>().empty());
+  CHECK_FALSE(w.published(connection));
+  CHECK(w.fast_path.all<dataplane::set_path>().size() == 1);
+  const auto rules = w.fast_path.all<dataplane::set_classifier>();
+  CHECK((!rules.empty() && rules.back().by_tenant.size() == 2));
+}
+
 TEST_CASE("an edge whose lease ran out publishes its flows again, and never lost its EIDs") {
   world w;
   const auto mapping = [&] {

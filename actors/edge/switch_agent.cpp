@@ -25,6 +25,13 @@ constexpr std::size_t events_per_poll = 256;
 /// A switch that was busy is asked again after this; its command ring drains in microseconds once it runs.
 constexpr std::chrono::milliseconds busy_pause{1};
 
+/// Such commands are as many as packets or checks are; the others as many as changes of the global state.
+bool is_about_traffic(const command& order) {
+  return std::holds_alternative<install_flow>(order) || std::holds_alternative<refuse>(order) ||
+         std::holds_alternative<disown_flow>(order) || std::holds_alternative<remove_flow>(order) ||
+         std::holds_alternative<probe>(order) || std::holds_alternative<send_check>(order);
+}
+
 /// Applies one watch event to a map of decoded values. True when the map changed.
 template <class Value, class Key>
 bool follow(std::map<Key, Value>& copy, const Key& key, const watch_event& event) {
@@ -435,8 +442,10 @@ void switch_agent::submit(command order) {
     }
     delayed_send(this, busy_pause, caf::timeout_atom::value);
   }
-  if (waiting_.size() == max_waiting_commands) {
+  if (waiting_.size() >= max_waiting_commands && is_about_traffic(order)) {
     ++tally_.commands_dropped;
+    if (const auto* flow = std::get_if<install_flow>(&order))
+      tell_not_begun(*flow);
     return note_error("the switch is too far behind: answers are dropped");
   }
   waiting_.push_back(std::move(order));

@@ -36,7 +36,8 @@
 
 namespace glocal::actors {
 
-/// Commands waiting for a switch that is behind. Beyond it answers are dropped, and their holds time out in the switch.
+/// Commands waiting for a switch that is behind. Beyond it those about single packets and flows are dropped, and their
+/// holds time out in the switch. What configures it waits all the same: nobody would say that again.
 inline constexpr std::size_t max_waiting_commands = 65'536;
 /// Flows waiting for one path to be resolved; beyond it their holds time out in the switch.
 inline constexpr std::size_t max_waiting_per_path = 4096;

@@ -15,7 +15,7 @@ namespace glocal::actors {
 using namespace dataplane;
 
 void switch_agent::refresh_routes() {
-  if (waiting_.size() + 2 > max_waiting_commands) // they would be dropped; this is called again as room is made
+  if (waiting_.size() >= max_waiting_commands) // whole tables would pile up; this is called again as room is made
     return;
   // A part of the mappings is worse than old ones: what is for the others would take shorter prefixes.
   if (!mappings_live_ && southbound_.has_mappings())
