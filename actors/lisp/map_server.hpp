@@ -159,6 +159,7 @@ private:
   /// Sent, and not acknowledged yet.
   struct unacknowledged_notify {
     const site* of = nullptr;
+    eid_prefix about;
     /// Of a subscription that was just made: without an acknowledgement it is dropped. Else empty.
     std::string new_subscription;
     datagram message;
@@ -263,7 +264,8 @@ private:
   std::unordered_map<std::uint64_t, pending_work> pending_;
   std::uint64_t next_token_ = 1;
   std::unordered_map<store::lease_id, held_lease> leases_;
-  std::map<std::pair<ip_address, std::uint64_t>, unacknowledged_notify> unacknowledged_;
+  /// By RLOC and nonce. Subscriptions of one Map-Request share theirs, and so do the publications that follow.
+  std::multimap<std::pair<ip_address, std::uint64_t>, unacknowledged_notify> unacknowledged_;
   time_point next_sweep_{};
   map_server_counters counters_;
 };

@@ -218,15 +218,19 @@ void map_server::send_notify(const site& of, const model::lisp_subscription& to,
   from.family = to.rloc.family;
   datagram message{{to.rloc, control_port}, from, std::move(*written)};
   out.datagrams.add(message);
-  unacknowledged_.insert_or_assign(
-      std::pair{to.rloc, nonce},
-      unacknowledged_notify{&of, std::move(new_subscription), std::move(message), now + settings_.notify_pause});
+  unacknowledged_.emplace(std::pair{to.rloc, nonce},
+                          unacknowledged_notify{&of, notify.records.front().eid, std::move(new_subscription),
+                                                std::move(message), now + settings_.notify_pause});
 }
 
 void map_server::on_notify_ack(const map_notify_ack& message, const datagram_view& in, effects&) {
   ++counters_.map_notify_acks;
-  const auto waiting = unacknowledged_.find({in.remote.address, message.nonce});
-  if (waiting == unacknowledged_.end())
+  // It has the contents of its Map-Notify (RFC 9301 section 5.7).
+  const auto [first, last] = unacknowledged_.equal_range({in.remote.address, message.nonce});
+  const auto waiting = std::find_if(first, last, [&](const auto& each) {
+    return message.records.empty() || message.records.front().eid == each.second.about;
+  });
+  if (waiting == last)
     return refuse(refusal::unsolicited);
   const auto& keys = waiting->second.of->keys;
   const bool genuine = std::any_of(keys.begin(), keys.end(), [&](const site_key& key) {

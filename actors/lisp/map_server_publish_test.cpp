@@ -79,6 +79,25 @@ TEST_CASE("a Map-Notify that is not acknowledged is sent three times; a new subs
   CHECK(w.server().subscriptions().size() == 1);
 }
 
+TEST_CASE("subscriptions of one Map-Request have one nonce, and each its own acknowledgement") {
+  world w;
+  const std::size_t heard = GENERATE(0, 1);
+  auto both = subscription("192.168.2.0/25", 100);
+  both.records.push_back(subscription("192.168.2.128/25", 100).records.front());
+  for (const auto* eid : {"192.168.2.0/25", "192.168.2.128/25"})
+    (void)w.registered(branch_at("10.0.4.2", eid));
+  const auto sent = w.receive(encapsulated(both));
+  REQUIRE(sent.size() == 2);
+  const auto notify = [&](std::size_t which) { return std::get<map_notify>(decode(sent[which].payload).value()); };
+  for (int copy = 0; copy < 2; ++copy)
+    (void)w.receive(acknowledged(notify(heard)));
+  w.advance(1s);
+  CHECK(only<map_notify>(w.sent()) == notify(1 - heard));
+  w.advance(10s);
+  REQUIRE(w.server().subscriptions().size() == 1);
+  CHECK(make_eid(w.server().subscriptions().begin()->second.what.eid, 0) == notify(heard).records.front().eid);
+}
+
 TEST_CASE("what is wrong with subscriptions and acknowledgements is refused and counted") {
   world w;
   (void)w.registered(branch_at("10.0.4.2"));
