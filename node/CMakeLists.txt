@@ -5,7 +5,7 @@ add_subdirectory(daemon)
 glocal_library(glocal_config
   SOURCES config.cpp config_catalogue.cpp config_catalogue_check.cpp config_check.cpp config_lisp.cpp config_load.cpp config_policy.cpp config_report.cpp config_store.cpp
           yaml_reader.cpp yaml_tree.cpp
-  LINKS glocal_base glocal_policy yaml-cpp)
+  LINKS glocal_base glocal_model glocal_policy yaml-cpp)
 glocal_test(config_test SOURCES config_attachment_test.cpp config_chain_test.cpp config_lisp_test.cpp config_class_test.cpp config_policy_test.cpp config_store_test.cpp config_test.cpp LINKS glocal_config)
 target_compile_definitions(config_test PRIVATE GLOCAL_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 glocal_fuzzer(config_fuzz SOURCES config_fuzz.cpp LINKS glocal_config)

@@ -1,11 +1,18 @@
 // Second pass over services and VNF classes: what they mean to each other.
+#include "actors/model/codec.hpp"
 #include "node/config_catalogue.hpp"
 #include "node/config_names.hpp"
+#include "store/types.hpp"
 
 #include <algorithm>
 
 namespace glocal::node {
 namespace {
+
+/// A class or a service is one row. A change writes it together with its former version, in one batch.
+constexpr std::size_t max_descriptor_bytes = std::size_t{250} << 10;
+static_assert(max_descriptor_bytes <= store::limits::value_bytes &&
+              2 * max_descriptor_bytes + 3 * store::limits::key_bytes <= store::limits::batch_bytes);
 
 class catalogue_checker : name_checker {
 public:
@@ -15,10 +22,15 @@ public:
 
   void check() {
     collect_names();
-    for (std::size_t i = 0; i < own_classes_; ++i)
+    for (std::size_t i = 0; i < own_classes_; ++i) {
       check_ports(i);
-    for (std::size_t i = 0; i < own_services_; ++i)
+      check_size(model::encode(config_.vnf_classes[i]), {"vnf_classes", i},
+                 "keep long scripts and rule sets in files on the edges, and name these in its commands");
+    }
+    for (std::size_t i = 0; i < own_services_; ++i) {
       check_service(i);
+      check_size(model::encode(config_.services[i]), {"services", i}, "divide its matches among several services");
+    }
     for (std::size_t i = own_services_; i < config_.services.size(); ++i)
       check_still_fits(config_.services[i]);
     if (config_.flow.key == dataplane::flow_projection::three_tuple)
@@ -43,6 +55,14 @@ private:
       for (const auto& attachment : node.attachments)
         tenants_.insert(attachment.tenant);
     classes_.erase("");
+  }
+
+  void check_size(const std::string& row, const yaml_path& where, const std::string& remedy) {
+    if (row.size() > max_descriptor_bytes)
+      report_.error(where,
+                    "takes " + std::to_string((row.size() + 1023) >> 10) +
+                        " KiB in the catalogue, where one may have " + std::to_string(max_descriptor_bytes >> 10),
+                    remedy);
   }
 
   void check_ports(std::size_t i) {

@@ -43,6 +43,15 @@ TEST_CASE("a port that a ping does not have is reported") {
   CHECK(loaded.error().at(0).message == "port needs protocol udp or tcp");
 }
 
+TEST_CASE("a class that no row of the store has room for is reported") {
+  const auto with_kib = [](std::size_t size) { return load_class(", setup: [" + std::string(size << 10, 'x') + "]"); };
+  CHECK(with_kib(249));
+  const auto loaded = with_kib(250);
+  REQUIRE_FALSE(loaded);
+  CHECK(loaded.error().at(0).message == "takes 251 KiB in the catalogue, where one may have 250");
+  CHECK(loaded.error().at(0).line == 10);
+}
+
 TEST_CASE("a class says who makes its instances, how many, and what they take") {
   const auto program =
       load_class(", driver: process, command: forward, scale: {max: 3}, resources: {cpus: 0.25, memory_mib: 64}, "

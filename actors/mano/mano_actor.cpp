@@ -305,9 +305,11 @@ void mano_actor::seed() {
 
 /// All rows but the last, which says that they are there, in as many pieces as it takes.
 void mano_actor::write_seed(std::size_t from, store::batch rows) {
-  // Of rows of a few kilobytes; a batch may have half a megabyte.
   constexpr std::size_t rows_at_once = 64;
-  const auto to = std::min(from + rows_at_once, rows.size());
+  auto to = from;
+  for (std::size_t bytes = 0; to < std::min(from + rows_at_once, rows.size()); ++to)
+    if (bytes += payload_bytes(rows[to]); to > from && bytes > store::limits::batch_bytes)
+      break;
   const bool is_last = from == rows.size();
   store::batch piece{rows.begin() + static_cast<std::ptrdiff_t>(from), rows.begin() + static_cast<std::ptrdiff_t>(to)};
   if (is_last)

@@ -85,6 +85,21 @@ TEST_CASE("the cluster file is the first version, and the store the truth from t
   CHECK_FALSE(world.read<model::service>(store::table::catalogue, key));
 }
 
+TEST_CASE("a first catalogue is written whose classes are more than one batch holds") {
+  mano_world world;
+  auto settings = two_firewalls();
+  for (int i = 0; i < 64; ++i) {
+    auto with_many_rules = settings.classes.front();
+    with_many_rules.name = "class-" + std::to_string(i);
+    with_many_rules.setup.assign(8, std::string(store::limits::batch_bytes / 256, 'x'));
+    settings.classes.push_back(std::move(with_many_rules));
+  }
+  const auto mano = world.add_mano("a", settings);
+  world.pass(3s);
+  CHECK(world.said(mano, "ready") == "true");
+  CHECK(world.said(mano, "classes") == std::to_string(settings.classes.size()));
+}
+
 TEST_CASE("an instance of a stateless class is drained: no new flows, and its paths go round it") {
   mano_world world;
   (void)world.add_mano("a", two_optimisers());
