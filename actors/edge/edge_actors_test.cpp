@@ -437,7 +437,8 @@ TEST_CASE("a switch that is too far behind loses flows, but no path and no servi
   w.fast_path.is_busy = false;
   w.pass(1s);
   CHECK(w.fast_path.all<dataplane::install_flow>().empty());
-  CHECK_FALSE(w.published(connection));
+  w.raise(connection); // its next packet
+  CHECK(w.fast_path.all<dataplane::install_flow>().size() == 1);
   CHECK(w.fast_path.all<dataplane::set_path>().size() == 1);
   const auto rules = w.fast_path.all<dataplane::set_classifier>();
   CHECK((!rules.empty() && rules.back().by_tenant.size() == 2));

@@ -444,8 +444,7 @@ void switch_agent::submit(command order) {
   }
   if (waiting_.size() >= max_waiting_commands && is_about_traffic(order)) {
     ++tally_.commands_dropped;
-    if (const auto* flow = std::get_if<install_flow>(&order))
-      tell_not_begun(*flow);
+    // A flow keeps its row: an earlier order for it may be among those that wait.
     return note_error("the switch is too far behind: answers are dropped");
   }
   waiting_.push_back(std::move(order));
