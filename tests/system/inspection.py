@@ -12,6 +12,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts" /
 
 from figure3 import CLUSTER, CONFIG, DECIDER, EDGES, GOOD, WebSites  # noqa: E402
 from lab import GLOCAL, Failure, await_edges, eventually, glocal, glocal_json, in_host, run_scenario  # noqa: E402
+from long_download import LongDownload  # noqa: E402
 
 MODULE = f"edge/{DECIDER}/service/web"
 EXPECTED = {
@@ -78,12 +79,8 @@ def edge_status(node):
     return next(one for one in glocal_json("status")["nodes"] if one["node"] == node)["edge"]
 
 
-def check_kill(report, directory):
-    body = directory / "long.bin"
-    # A megabyte at 200 kB/s: under way for as long as the module is away, and longer.
-    download = subprocess.Popen([GLOCAL, "exec", "subscriber", "--", "curl", "--silent", "--limit-rate", "200k", "--max-time",
-                                 "60", "--output", body, f"http://{GOOD}/body.bin"])
-    eventually(lambda: body.exists() and body.stat().st_size > 0, "the long download begins")
+def check_kill(report, web):
+    download = LongDownload(GOOD)
     before = actors()[DECIDER, MODULE]
     lost = losses()
     established = {one["tuple"]: one["path"] for one in glocal_json("flow", "ls")["flows"]}
@@ -96,13 +93,13 @@ def check_kill(report, directory):
     after = eventually(successor, "the module comes back")
     report.check(after["restarts"] == 1 and after["last_error"], "the killed module is back and says so",
                  f"restarts {after['restarts']}, last error: {after['last_error']}")
-    report.check(download.poll() is None, "the download outlived it", "still running")
+    report.check(download.is_running(), "the download outlived it", "still running")
     fresh = in_host("subscriber", "curl", "--silent", "--max-time", "20", f"http://{GOOD}/body.bin", "--output", "/dev/null", check=False)
     report.check(fresh.returncode == 0, "a new flow is decided", f"curl exit {fresh.returncode}")
     decided = actors()[DECIDER, MODULE]["state"]
     report.check(int(decided["decided"]) >= 1, "by the new module", f"decided {decided['decided']}")
-    report.check(download.wait(60) == 0 and body.read_bytes() == (directory / "www" / "body.bin").read_bytes(),
-                 "the established flow went on to its last byte", f"{body.stat().st_size} B")
+    arrived = download.finish()
+    report.check(arrived == web.sha256, "the established flow went on to its last byte", f"SHA-256 {arrived[:16]}")
     report.check(losses() == lost, "no edge dropped a packet meanwhile", f"{lost or 'none before and after'}")
     now = {one["tuple"]: one["path"] for one in glocal_json("flow", "ls")["flows"]}
     moved = {flow for flow, path in established.items() if now.get(flow, path) != path}
@@ -239,7 +236,7 @@ def run(report, directory):
     await_edges(EDGES, "web")
     web.start()
     check_listing(report)
-    check_kill(report, directory)
+    check_kill(report, web)
     check_trace(report)
     check_metrics(report)
     check_log(report)

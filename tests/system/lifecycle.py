@@ -3,13 +3,13 @@ Functions that are a program of their own, or were there before the cluster, do 
 
 import pathlib
 import sys
-import threading
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts" / "demo.d"))
 
 from figure3 import CLUSTER, CONFIG, EDGES, GOOD, HARMLESS_DROPS, MALICIOUS, WebSites  # noqa: E402
 from lab import (Failure, await_edges, eventually, glocal, glocal_json, in_host, interface_counters, missing_segments, run_scenario,  # noqa: E402
                  status_by_node)
+from long_download import LongDownload  # noqa: E402
 from page_requests import Requests  # noqa: E402
 
 # Lets through the connections it saw begin, and no others: one that moves has to take its list along.
@@ -147,13 +147,10 @@ def lost_since(missing):
     return 0
 
 
-def check_moves(report, directory):
+def check_moves(report, sha256):
     drops, missing = dropped(), missing_segments("subscriber", "web")
-    body = directory / "long.bin"
-    slow = threading.Thread(target=lambda: in_host("subscriber", "curl", "--silent", "--limit-rate", "60k", "--max-time", "90",
-                                                   f"http://{GOOD}/body.bin", "--output", body, check=False))
-    slow.start()
-    eventually(lambda: body.exists() and body.stat().st_size > 0, "a long download begins")
+    download = LongDownload(GOOD)
+
     def move(instance, to):
         moved = glocal("vnf", "move", instance, "--to", to, check=False)
         report.check(moved.returncode == 0 and instances()[instance]["node"] == to, f"{instance} moves to {to}",
@@ -171,9 +168,8 @@ def check_moves(report, directory):
         move("fw-2", "dc2")
         requests.more()
     requests.check(report, "while functions with state moved")
-    slow.join()
-    whole = (directory / "www" / "body.bin").read_bytes()
-    report.check(body.read_bytes() == whole, "a download whose firewall moved, and knew it again, arrived whole", f"{body.stat().st_size} B")
+    arrived = download.finish()
+    report.check(arrived == sha256, "a download whose firewall moved, and knew it again, arrived whole", f"SHA-256 {arrived[:16]}")
 
 
 def check_drain_and_end(report):
@@ -200,7 +196,7 @@ def run(report, directory):
     await_edges(EDGES, "web")
     web.start()
     check_drivers(report, directory)
-    check_moves(report, directory)
+    check_moves(report, web.sha256)
     check_drain_and_end(report)
 
 

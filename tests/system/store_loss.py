@@ -10,7 +10,8 @@ import time
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts" / "demo.d"))
 
 from figure3 import CLUSTER, CONFIG, EDGES, GOOD, WebSites  # noqa: E402
-from lab import GLOCAL, Failure, await_edges, daemons, eventually, glocal, glocal_json, in_host, run_scenario  # noqa: E402
+from lab import await_edges, daemons, eventually, glocal, glocal_json, in_host, run_scenario  # noqa: E402
+from long_download import LongDownload  # noqa: E402
 
 DECIDER = "sub-edge"
 STORES = ("store1", "store2", "store3")
@@ -54,15 +55,7 @@ def run(report, directory):
     await_edges(EDGES, "web")
     web.start()
     check_digests_go_on(report)
-    body = directory / "long.bin"
-    # A megabyte at 200 kB/s: under way for as long as the rest of this takes.
-    download = subprocess.Popen([GLOCAL, "exec", "subscriber", "--", "curl", "--silent", "--limit-rate", "200k", "--max-time",
-                                 "60", "--output", body, f"http://{GOOD}/body.bin"])
-    deadline = time.monotonic() + 20
-    while not body.exists() or body.stat().st_size == 0:
-        if time.monotonic() > deadline:
-            raise Failure("the long download did not begin")
-        time.sleep(0.05)
+    download = LongDownload(GOOD)
 
     kill_stores(STORES)
     began = time.monotonic()
@@ -79,8 +72,8 @@ def run(report, directory):
     while (held := edge_status()["held"]) and time.monotonic() < deadline:
         time.sleep(0.1)
     report.check(held == 0, "nothing stays held", f"held {held}")
-    report.check(download.wait(60) == 0 and body.read_bytes() == (directory / "www" / "body.bin").read_bytes(),
-                 "the established flow went on to its last byte", f"{body.stat().st_size} B")
+    arrived = download.finish()
+    report.check(arrived == web.sha256, "the established flow went on to its last byte", f"SHA-256 {arrived[:16]}")
 
 
 if __name__ == "__main__":

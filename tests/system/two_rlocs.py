@@ -6,7 +6,8 @@ import sys
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts" / "demo.d"))
 
 from figure3 import CLUSTER, CONFIG, EDGES, GOOD, WebSites  # noqa: E402
-from lab import await_edges, edited, eventually, glocal, glocal_json, in_host, run_scenario, start_in_host  # noqa: E402
+from lab import await_edges, edited, eventually, glocal, glocal_json, in_host, run_scenario  # noqa: E402
+from long_download import LongDownload  # noqa: E402
 
 
 def config(directory):
@@ -30,14 +31,11 @@ def scenario(report, directory):
     glocal("up", config(directory), timeout=120)
     sites.start()
     await_edges(EDGES, "web")
-    body = directory / "body"
-    download = start_in_host("subscriber", "curl", "--silent", "--max-time", 60, "--limit-rate", "120k", "--output", body, f"http://{GOOD}/body.bin")
-    eventually(lambda: body.exists() and body.stat().st_size > 50_000, "the download is under way")
+    download = LongDownload(GOOD)
     in_host("core", "ip", "link", "set", "port0", "down")
     eventually(lambda: "172.17.1.2" in ways_of("dc1"), "datacentre 1 sends to the other RLOC")
-    download.wait(timeout=90)
-    arrived = in_host("subscriber", "sha256sum", body).stdout.split()[0]
-    report.check(arrived == sites.sha256, "the download comes through whole", f"{body.stat().st_size} B")
+    arrived = download.finish()
+    report.check(arrived == sites.sha256, "the download comes through whole", f"SHA-256 {arrived[:16]}")
     done = in_host("subscriber", "curl", "--silent", "--max-time", 10, "--output", "/dev/null", "--write-out", "%{time_total}",
                    f"http://{GOOD}/body.bin", check=False)
     report.check(done.returncode == 0, "new connections take the other way at once", f"{done.stdout} s")
