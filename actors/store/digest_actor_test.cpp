@@ -3,6 +3,7 @@
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
 #include "actors/store/store_cluster_test.hpp"
+#include "store/codec.hpp"
 
 #include <set>
 
@@ -188,6 +189,27 @@ TEST_CASE_METHOD(digest_cluster, "a digest goes on without the node that wrote i
   report("fw-1", "fw", 6, true, 5);
   sim.advance(5s);
   CHECK(sum("written") == written + 1);
+}
+
+TEST_CASE_METHOD(digest_cluster, "a writer that starts makes no digest of the instances that it has heard of so far") {
+  for (int i = 0; i < 24; ++i) { // some at each node
+    place("fw-" + std::to_string(i), "fw", "dc");
+    report("fw-" + std::to_string(i), "fw", 1);
+  }
+  sim.advance(1500ms);
+  const auto whole = digest("fw");
+  const auto writers = writers_of("fw");
+  end_digests(writers[0]);
+  sim.network().set_faults([=](const runtime::frame_event& frame) -> runtime::frame_verdict {
+    return {frame.from == writers[1] && frame.to == writers[0] &&
+                frame.kind == static_cast<std::uint16_t>(store::frame_kind::watch_events),
+            0ms};
+  });
+  start_digests(writers[0]);
+  for (int look = 0; look < 20; ++look) {
+    sim.advance(100ms);
+    REQUIRE(digest("fw") == whole);
+  }
 }
 
 TEST_CASE_METHOD(digest_cluster, "the last node that is left writes all digests, and mends one that was overwritten") {

@@ -71,7 +71,7 @@ public:
     for (;;) {
       if (std::chrono::steady_clock::now() >= next_tick_) {
         next_tick_ = std::chrono::steady_clock::now() + 200ms;
-        store_->tick(std::chrono::steady_clock::now());
+        store_->tick(held_time_.value_or(std::chrono::steady_clock::now()));
       }
       std::unique_lock lock{mutex_};
       if (!arrived_.wait_until(lock, std::min(end, next_tick_), [&] { return !due_.empty(); })) {
@@ -84,6 +84,11 @@ public:
       lock.unlock();
       what();
     }
+  }
+  /// From the first call on, the time of ticks passes only so.
+  void jump(std::chrono::milliseconds by) {
+    held_time_ = held_time_.value_or(std::chrono::steady_clock::now()) + by;
+    store_->tick(*held_time_);
   }
   /// A change of a row of its own, asked for last, is heard of last: twice, as a watch that has just begun may be told
   /// in another order than others.
@@ -113,6 +118,7 @@ private:
   std::deque<std::function<void()>> due_;
   std::unique_ptr<etcd_store> store_;
   std::chrono::steady_clock::time_point next_tick_{};
+  std::optional<timestamp> held_time_;
   std::optional<watch_id> sentinel_;
   std::string heard_;
   int marks_ = 0;
@@ -446,6 +452,27 @@ TEST_CASE("a watcher hears of the end of a lease whose rows are more than a line
   });
   REQUIRE_FALSE(probe.revoke(lease));
   fixture.run_until([&] { return std::cmp_greater_equal(erased, count); });
+}
+
+TEST_CASE("a stream that falls silent again and again is waited for twice as long each time") {
+  const etcd_cluster its_own{1}; // whose revision stands still
+  etcd_store_fixture fixture{its_own.endpoints(), "lab", 30s, false};
+  fixture.jump(0s);
+  (void)fixture.etcd().watch(table::user, "", [](const watch_event&) {});
+  // Without heartbeats only a new connection makes it live.
+  const auto is_live = [&] { return fixture.etcd().watches_not_live() == 0; };
+  fixture.run_until(is_live);
+  const auto limit = etcd_store_settings{}.silence_limit;
+  for (const int times : {1, 2, 4}) {
+    CAPTURE(times);
+    fixture.jump(times * limit);
+    for (int round_trip = 0; round_trip < 10; ++round_trip)
+      REQUIRE(fixture.op(get_op{table::user, "k"}));
+    CHECK(is_live() == (times == 1));
+    fixture.jump(1ms);
+    CHECK_FALSE(is_live());
+    fixture.run_until(is_live);
+  }
 }
 
 TEST_CASE("a caller with little time does not take that of others") {
