@@ -92,12 +92,12 @@ std::optional<slot_view> decode_view(std::string_view text) {
   auto first = read_member(*primary);
   if (!first)
     return std::nullopt;
-  out.primary = std::move(*first);
+  out.primary = *first;
   for (const auto& each : *members) {
     auto who = read_member(each);
     if (!who || (!out.members.empty() && *who <= out.members.back()))
       return std::nullopt;
-    out.members.push_back(std::move(*who));
+    out.members.push_back(*who);
   }
   if (!out.has(out.primary))
     return std::nullopt;

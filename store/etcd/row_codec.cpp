@@ -65,7 +65,7 @@ json request_of(const row_space& space, const operation& op) {
     return either(json::array({compare(key, "MOD", "mod_revision", std::to_string(write->expected))}),
                   put(key, write->value, space.to_etcd(write->lease)), range(key));
   if (const auto* erase = std::get_if<erase_op>(&op)) {
-    const json removal{{"request_delete_range", {{"key", key}}}};
+    json removal{{"request_delete_range", {{"key", key}}}};
     if (!erase->expected)
       return removal;
     return either(json::array({compare(key, "MOD", "mod_revision", std::to_string(*erase->expected))}), removal,
