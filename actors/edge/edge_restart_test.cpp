@@ -204,3 +204,19 @@ TEST_CASE("a new switch agent is asked for the flows again") {
   w.pass(1s);
   CHECK(w.fast_path.all<dataplane::list_flows>().size() == 1);
 }
+
+TEST_CASE("an agent whose switch takes no orders keeps only so many, and the next one gives it its rules") {
+  constexpr std::size_t most_paths = 16;
+  world w{model::fallback::drop, most_paths};
+  w.publish_service();
+  const auto agent = w.e1.directory->find(edge_names::switch_agent("e1"));
+  w.fast_path.is_busy = true;
+  for (std::size_t i = 0; i <= 2 * (max_waiting_commands + most_paths); ++i) {
+    caf::anon_send(agent, use_detours{});
+    w.simulation.run();
+  }
+  w.fast_path.is_busy = false;
+  w.pass(1s);
+  CHECK(w.e1.directory->find(edge_names::switch_agent("e1")) != agent);
+  CHECK_FALSE(w.fast_path.all<dataplane::set_classifier>().empty());
+}

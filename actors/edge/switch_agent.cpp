@@ -447,6 +447,8 @@ void switch_agent::submit(command order) {
     // A flow keeps its row: an earlier order for it may be among those that wait.
     return note_error("the switch is too far behind: answers are dropped");
   }
+  if (waiting_.size() >= 2 * (max_waiting_commands + settings_.most_paths))
+    return quit(caf::make_error(caf::sec::runtime_error, "the switch takes no orders"));
   waiting_.push_back(std::move(order));
 }
 

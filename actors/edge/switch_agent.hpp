@@ -37,7 +37,8 @@
 namespace glocal::actors {
 
 /// Commands waiting for a switch that is behind. Beyond it those about single packets and flows are dropped, and their
-/// holds time out in the switch. What configures it waits all the same: nobody would say that again.
+/// holds time out in the switch. What configures it waits all the same, as nobody would say that again: as many
+/// once more, and two for each path. Beyond that the agent ends, and the next one configures the switch anew.
 inline constexpr std::size_t max_waiting_commands = 65'536;
 /// Flows waiting for one path to be resolved; beyond it their holds time out in the switch.
 inline constexpr std::size_t max_waiting_per_path = 4096;
