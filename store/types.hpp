@@ -39,8 +39,8 @@ inline constexpr table last_table = table::placement;
 [[nodiscard]] std::string_view name(table value) noexcept;
 [[nodiscard]] std::optional<table> parse_table(std::string_view name) noexcept;
 
-/// Tables whose writes are acknowledged before they are on disk: their values are republished every second anyway, so
-/// a crash costs nothing that a second does not heal.
+/// Tables whose writes may be acknowledged before they are on disk, and are never repeated: their writers publish the
+/// present value when it has changed, when a write has failed, and when their lease was lost.
 [[nodiscard]] constexpr bool is_volatile(table value) noexcept {
   return value == table::status || value == table::links;
 }

@@ -322,8 +322,8 @@ void etcd_store::deliver(const open_watch& watch, std::vector<watch_event> event
   held->on_events(std::move(events));
 }
 
-/// Each new connection has an etcd prepare the same changes again. Where that took longer than the limit, as for a
-/// lease of 50,000 rows on a busy machine, none of them ever came.
+/// Each new connection has an etcd prepare the same changes again. Where that takes longer than the limit, as for the
+/// end of a large lease, none of them would ever come.
 bool etcd_store::leave_silent_stream() {
   if (now_ - left_ > doubled_for)
     times_left_ = 0;
