@@ -195,15 +195,20 @@ void map_cache::on_notify(const map_notify& message, const datagram_view& in, ti
     ++counters_.refused;
     return;
   }
+  auto& state = about->second;
+  // Older than what is known, and maybe about another prefix: without an acknowledgement it comes again as news.
+  if (message.nonce < state.last_heard) {
+    ++counters_.refused;
+    return;
+  }
   map_notify_ack ack;
   ack.nonce = message.nonce;
   ack.records = message.records;
   const auth_method method{auth.algorithm_id, auth.key_id, is_full_sha1(auth.algorithm_id, auth.data.size())};
   if (const auto written = encode_signed(ack, key->secret, method, *site->of->profile))
     out.datagrams.add({in.remote, in.local, *written});
-  auto& state = about->second;
-  if (message.nonce <= state.last_heard)
-    return; // sent again: our acknowledgement was lost, or it is older than what is known
+  if (message.nonce == state.last_heard)
+    return; // sent again: our acknowledgement was lost
   state.last_heard = message.nonce;
   ++counters_.map_notifies;
   const auto subscribed = about->first;

@@ -114,6 +114,21 @@ TEST_CASE("an EID of another mapping system is asked for once, and its changes a
   CHECK(it.cache.counters().refused == 0);
 }
 
+TEST_CASE("a change is heard though its Map-Notify is lost, or overtaken by one about another prefix") {
+  lab it;
+  it.registered("203.0.113.0/25", "10.0.3.2");
+  (void)it.find("203.0.113.7");
+  it.registered("203.0.113.32/27", "10.0.4.2");
+  const auto first = it.other.sent();
+  REQUIRE(first.size() == 1);
+  it.registered("203.0.113.64/27", "10.0.5.2");
+  if (const bool is_late = GENERATE(false, true); is_late)
+    it.other.nodes.at("l1")->sent.push_back(first.front());
+  CHECK(it.after([](auto&) {}) == lines{"203.0.113.64/27 10.0.5.2"});
+  CHECK(it.tick(1s) == lines{"203.0.113.32/27 10.0.4.2"});
+  CHECK(it.other.server().unacknowledged() == 0);
+}
+
 TEST_CASE("a host that nobody has is absent, until somebody registers it") {
   lab it;
   const auto said = it.find("203.0.113.7");

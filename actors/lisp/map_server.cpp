@@ -176,30 +176,7 @@ void map_server::tick(time_point now, effects& out) {
   requesters_.due(now, due);
   for (const auto& order : due)
     send_smr(order, out);
-  std::vector<std::string> dead;
-  for (auto at = unacknowledged_.begin(); at != unacknowledged_.end();) {
-    auto& one = at->second;
-    if (one.again <= now && one.tries >= settings_.notify_tries) {
-      ++counters_.given_up;
-      if (!one.new_subscription.empty())
-        dead.push_back(one.new_subscription);
-      at = unacknowledged_.erase(at);
-      continue;
-    }
-    if (one.again <= now) {
-      ++one.tries;
-      one.again = now + settings_.notify_pause;
-      ++counters_.retransmissions;
-      out.datagrams.add(one.message);
-    }
-    ++at;
-  }
-  for (const auto& key : dead)
-    if (const auto at = subscriptions_.find(key); at != subscriptions_.end())
-      out.requests.push_back({start(unsubscribing{key, at->second.what, {}}),
-                              0,
-                              {},
-                              {store::erase_op{store::table::subscriptions, key, at->second.version}}});
+  repeat_notifies(now, out);
   if (ready())
     look_after_subscriptions(now, out);
   if (now >= next_sweep_) {

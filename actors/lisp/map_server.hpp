@@ -82,13 +82,20 @@ public:
   [[nodiscard]] bool ready() const noexcept { return mappings_live_ && subscriptions_live_; }
   [[nodiscard]] const map_server_counters& counters() const noexcept { return counters_; }
   [[nodiscard]] const mapping_database& database() const noexcept { return database_; }
+  /// Of telling a subscriber one thing, under whichever nonces.
+  struct attempts {
+    std::uint32_t made = 0;
+    /// The subscription was just made: when they are all in vain it is dropped.
+    bool must_be_heard = false;
+  };
+  using news_list = std::map<ip_prefix, attempts>;
   struct subscription_state {
     model::lisp_subscription what;
     store::revision version = 0;
     /// A write of it is under way.
     bool busy = false;
     /// Prefixes it has yet to be told of.
-    std::set<ip_prefix> news;
+    news_list news;
   };
   [[nodiscard]] const std::map<std::string, subscription_state>& subscriptions() const noexcept {
     return subscriptions_;
@@ -127,7 +134,7 @@ private:
   /// Of one subscriber.
   struct publication {
     std::string key;
-    std::set<ip_prefix> prefixes;
+    news_list news;
     std::uint64_t first_nonce = 0;
   };
   struct publishing {
@@ -157,14 +164,19 @@ private:
     time_point renewed_at{};
   };
   /// Sent, and not acknowledged yet.
+  /// What a Map-Notify tells a subscriber.
+  struct tidings {
+    /// Its key. Empty: the receiver has no subscription.
+    std::string subscription;
+    ip_prefix changed;
+    attempts so_far;
+  };
   struct unacknowledged_notify {
     const site* of = nullptr;
     eid_prefix about;
-    /// Of a subscription that was just made: without an acknowledgement it is dropped. Else empty.
-    std::string new_subscription;
+    tidings tells;
     datagram message;
     time_point again{};
-    std::uint32_t tries = 1;
   };
 
   // map_server_simple.cpp: the short way. What answers false has done nothing.
@@ -221,7 +233,10 @@ private:
   void publish(const std::vector<std::string>& keys, effects& out);
   void send_publications(const publication& done, time_point now, effects& out);
   void send_notify(const site& of, const model::lisp_subscription& to, const ip_address& local, std::uint64_t nonce,
-                   mapping_record record, std::string new_subscription, time_point now, effects& out);
+                   mapping_record record, tidings tells, time_point now, effects& out);
+  void repeat_notifies(time_point now, effects& out);
+  /// Makes it news again if a later nonce than `nonce` has gone to its subscriber. @return whether it has.
+  [[nodiscard]] bool is_told_anew(const tidings& unheard, std::uint64_t nonce);
   /// @param changed the EID to ask for again.
   void send_smr(const requester& to, const address& changed, const peer_profile& profile, effects& out);
   void send_smr(const requester_book::smr& order, effects& out);

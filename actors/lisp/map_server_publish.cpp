@@ -25,6 +25,11 @@ bool all_done(const map_server::write_result& result) {
   return result && std::all_of(result->begin(), result->end(), [](const auto& one) { return one.ok(); });
 }
 
+void add(map_server::news_list& news, const ip_prefix& changed, const map_server::attempts& so_far) {
+  auto& both = news.try_emplace(changed, so_far).first->second;
+  both = {std::min(both.made, so_far.made), both.must_be_heard || so_far.must_be_heard};
+}
+
 } // namespace
 
 bool map_server::subscribe(const map_request& message, const instance_prefix& wanted, const asker& who, effects& out) {
@@ -89,7 +94,8 @@ void map_server::on_written(subscribing& work, const write_result& result, time_
   if (of == nullptr)
     return;
   const instance_prefix about{work.what.tenant, work.what.eid};
-  send_notify(*of, work.what, work.local, work.what.nonce, news_of(about), work.key, now, out);
+  send_notify(*of, work.what, work.local, work.what.nonce, news_of(about),
+              {work.key, work.what.eid, {.must_be_heard = true}}, now, out);
 }
 
 void map_server::on_written(unsubscribing& work, const write_result& result, time_point now, effects& out) {
@@ -122,7 +128,7 @@ void map_server::told(const instance_prefix& changed, time_point now, effects& o
       if (state.what.server != settings_.node)
         continue;
       // Of what lies inside it is told as such; of what holds it, as it concerns it.
-      state.news.insert(about.prefix.contains(changed.prefix) ? changed.prefix : about.prefix);
+      state.news[about.prefix.contains(changed.prefix) ? changed.prefix : about.prefix].made = 0;
       mine.push_back(key);
     }
   });
@@ -165,14 +171,15 @@ void map_server::on_written(publishing& work, const write_result& result, time_p
     state.busy = false;
     if (!result || !result->at(i).ok()) {
       // Changed under us, or the store is away: tried again with the next tick, if it is still ours to tell.
-      state.news.insert(one.prefixes.begin(), one.prefixes.end());
+      for (const auto& [prefix, so_far] : one.news)
+        add(state.news, prefix, so_far);
       delayed_news_.insert(one.key);
       continue;
     }
     const auto& found = result->at(i).found;
     if (found && found->version > state.version) {
       state.version = found->version;
-      state.what.nonce = std::max(state.what.nonce, one.first_nonce + one.prefixes.size() - 1);
+      state.what.nonce = std::max(state.what.nonce, one.first_nonce + one.news.size() - 1);
     }
     send_publications(one, now, out);
     told.push_back(std::move(one.key));
@@ -186,7 +193,7 @@ void map_server::send_publications(const publication& done, time_point now, effe
   if (of == nullptr)
     return;
   auto nonce = done.first_nonce;
-  for (const auto& prefix : done.prefixes) {
+  for (const auto& [prefix, so_far] : done.news) {
     const instance_prefix eid{to.tenant, prefix};
     mapping_record record;
     if (database_.find(eid) != nullptr || prefix == to.eid) {
@@ -196,13 +203,12 @@ void map_server::send_publications(const publication& done, time_point now, effe
       record.eid = make_eid(prefix, to.tenant);
     }
     ++counters_.publications;
-    send_notify(*of, to, {}, nonce++, std::move(record), {}, now, out);
+    send_notify(*of, to, {}, nonce++, std::move(record), {done.key, prefix, so_far}, now, out);
   }
 }
 
 void map_server::send_notify(const site& of, const model::lisp_subscription& to, const ip_address& local,
-                             std::uint64_t nonce, mapping_record record, std::string new_subscription, time_point now,
-                             effects& out) {
+                             std::uint64_t nonce, mapping_record record, tidings tells, time_point now, effects& out) {
   if (unacknowledged_.size() >= max_unacknowledged)
     return refuse(refusal::overloaded);
   map_notify notify;
@@ -218,9 +224,49 @@ void map_server::send_notify(const site& of, const model::lisp_subscription& to,
   from.family = to.rloc.family;
   datagram message{{to.rloc, control_port}, from, std::move(*written)};
   out.datagrams.add(message);
+  ++tells.so_far.made;
   unacknowledged_.emplace(std::pair{to.rloc, nonce},
-                          unacknowledged_notify{&of, notify.records.front().eid, std::move(new_subscription),
-                                                std::move(message), now + settings_.notify_pause});
+                          unacknowledged_notify{&of, notify.records.front().eid, std::move(tells), std::move(message),
+                                                now + settings_.notify_pause});
+}
+
+void map_server::repeat_notifies(time_point now, effects& out) {
+  std::vector<std::string> dead;
+  for (auto at = unacknowledged_.begin(); at != unacknowledged_.end();) {
+    auto& one = at->second;
+    auto& so_far = one.tells.so_far;
+    if (one.again > now) {
+      ++at;
+    } else if (so_far.made >= settings_.notify_tries) {
+      ++counters_.given_up;
+      if (so_far.must_be_heard)
+        dead.push_back(one.tells.subscription);
+      at = unacknowledged_.erase(at);
+    } else if (++counters_.retransmissions; is_told_anew(one.tells, at->first.second)) {
+      at = unacknowledged_.erase(at);
+    } else {
+      ++so_far.made;
+      one.again = now + settings_.notify_pause;
+      out.datagrams.add(one.message);
+      ++at;
+    }
+  }
+  for (const auto& key : dead)
+    if (const auto at = subscriptions_.find(key); at != subscriptions_.end())
+      out.requests.push_back({start(unsubscribing{key, at->second.what, {}}),
+                              0,
+                              {},
+                              {store::erase_op{store::table::subscriptions, key, at->second.version}}});
+}
+
+/// A subscriber drops what has a lower nonce than it has heard, whatever prefix that was about (RFC 9437 section 6).
+bool map_server::is_told_anew(const tidings& unheard, std::uint64_t nonce) {
+  const auto at = subscriptions_.find(unheard.subscription);
+  if (at == subscriptions_.end() || at->second.what.server != settings_.node || at->second.what.nonce <= nonce)
+    return false;
+  add(at->second.news, unheard.changed, unheard.so_far);
+  delayed_news_.insert(unheard.subscription);
+  return true;
 }
 
 void map_server::on_notify_ack(const map_notify_ack& message, const datagram_view& in, effects&) {
@@ -317,7 +363,7 @@ void map_server::on_written(adopting& work, const write_result& result, time_poi
     count_server(state.what.server, 1);
   }
   // What changed while nobody told it.
-  state.news.insert(state.what.eid);
+  state.news[state.what.eid].made = 0;
   publish({work.key}, out);
 }
 

@@ -79,6 +79,29 @@ TEST_CASE("a Map-Notify that is not acknowledged is sent three times; a new subs
   CHECK(w.server().subscriptions().size() == 1);
 }
 
+TEST_CASE("what is sent again behind later nonces gets a new one, and is given up as soon") {
+  world w;
+  (void)w.registered(branch_at("10.0.4.2"));
+  const auto first = only<map_notify>(w.receive(encapsulated(subscription("192.168.2.0/24", 100))));
+  const bool is_confirmed = GENERATE(false, true);
+  if (is_confirmed)
+    (void)w.receive(acknowledged(first));
+  for (const auto* eid : {"192.168.2.0/26", "192.168.2.64/26"})
+    (void)w.registered(branch_at("10.0.5.2", eid), "10.0.5.2");
+  w.advance(1min);
+  std::map<std::string, int> repeated;
+  std::uint64_t highest = 102;
+  for (const auto& one : w.sent()) {
+    const auto notify = std::get<map_notify>(decode(one.payload).value());
+    CHECK(notify.nonce >= std::exchange(highest, notify.nonce));
+    ++repeated[to_string(notify.records[0].eid)];
+  }
+  CHECK(repeated["192.168.2.0/24"] == (is_confirmed ? 0 : 2));
+  CHECK((repeated["192.168.2.0/26"] == 2 && repeated["192.168.2.64/26"] == 2));
+  CHECK(w.server().unacknowledged() == 0);
+  CHECK(w.server().subscriptions().size() == (is_confirmed ? 1 : 0));
+}
+
 TEST_CASE("subscriptions of one Map-Request have one nonce, and each its own acknowledgement") {
   world w;
   const std::size_t heard = GENERATE(0, 1);

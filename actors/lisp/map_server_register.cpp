@@ -307,10 +307,11 @@ void map_server::notify_merged(const registration& done, time_point now, effects
       datagram message{{one.source, control_port}, {}, std::move(*written)};
       message.local.family = one.source.family;
       out.datagrams.add(message);
-      unacknowledged_.emplace(
-          std::pair{one.source, notify.nonce},
-          unacknowledged_notify{
-              done.of, notify.records.front().eid, {}, std::move(message), now + settings_.notify_pause});
+      unacknowledged_.emplace(std::pair{one.source, notify.nonce}, unacknowledged_notify{done.of,
+                                                                                         notify.records.front().eid,
+                                                                                         {{}, {}, {.made = 1}},
+                                                                                         std::move(message),
+                                                                                         now + settings_.notify_pause});
     }
   }
 }
