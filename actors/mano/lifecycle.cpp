@@ -39,6 +39,8 @@ std::optional<step> advance(const model::vnf_instance& row, const instance_view&
   // Of two moves the second waits until the place before the first is left.
   const bool wants_to_move =
       vnf_class != nullptr && !row.next_node.empty() && row.next_node != row.node && row.former_nodes.empty();
+  if (vnf_class == nullptr && row.is_scaled && row.phase != instance_phase::ending)
+    return write(row, instance_phase::ending);
   switch (row.phase) {
   case instance_phase::starting: {
     if (vnf_class == nullptr)
@@ -50,7 +52,7 @@ std::optional<step> advance(const model::vnf_instance& row, const instance_view&
   }
   case instance_phase::running: {
     if (vnf_class == nullptr)
-      return row.is_scaled ? std::optional{write(row, instance_phase::ending)} : std::nullopt;
+      return std::nullopt;
     if (view.is_dead)
       return stop(row, false);
     if (wants_to_move)

@@ -101,7 +101,7 @@ TEST_CASE("each phase of an instance asks for its next step") {
 }
 
 TEST_CASE("what the MANO made of a class that is no more ends") {
-  auto made = instance(instance_phase::running);
+  auto made = instance(GENERATE(instance_phase::starting, instance_phase::running, instance_phase::drained));
   CHECK(to_text(next_step(made, idle, nullptr)) == "nothing");
   made.is_scaled = true;
   CHECK(to_text(next_step(made, idle, nullptr)) == "write, then ending at dc1/0");
