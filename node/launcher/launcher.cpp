@@ -185,7 +185,8 @@ private:
       what.input = step.input;
       what.timeout = std::min(left(), std::chrono::milliseconds{30s});
       if (const auto done = run_checked(what); !done)
-        return error(launch_error::kind::host, step.what + ": " + done.error().message);
+        return unexpected{
+            stop_early().value_or(launch_error{launch_error::kind::host, step.what + ": " + done.error().message})};
     }
     options_.progress("topology made: " + std::to_string(config_.nodes.size()) + " nodes, " +
                       std::to_string(config_.underlay.routers.size()) + " routers");
@@ -216,8 +217,9 @@ private:
     run.timeout = std::min(left(), std::chrono::milliseconds{10s});
     const auto started = run_checked(run);
     line.hand_over();
-    if (!started)
-      return error(launch_error::kind::node, what + " cannot be started: " + started.error().message + tail(log));
+    if (!started) // it may just have been cut short
+      return unexpected{stop_early().value_or(
+          launch_error{launch_error::kind::node, what + " cannot be started: " + started.error().message + tail(log)})};
     return {};
   }
 

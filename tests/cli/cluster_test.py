@@ -272,16 +272,25 @@ except TimeoutError: print("nothing")
         self.assertRegex(self.up(expect=5).stderr, r"node dc1 ended before it was ready(.|\n)*this stub was told to fail")
         self.assert_nothing_left()
 
+    def up_until_time_is_out(self, sign):
+        """What it says; with more time where a busy machine has not got as far as `sign`."""
+        for seconds in 3, 12:
+            said = self.up("--timeout", str(seconds), expect=5).stderr
+            self.assertIn(f"not up after {seconds}.0 s", said)
+            if sign in said:
+                break
+        return said
+
     def test_a_node_that_is_never_ready_fails_up_in_time_and_nothing_is_left(self):
         (self.stub_dir / "dc2.slow").touch()
-        self.assertRegex(self.up("--timeout", "3", expect=5).stderr, r"not up after 3.0 s(.|\n)*node dc2 is not ready(.|\n)*stub dc2 starts")
+        self.assertRegex(self.up_until_time_is_out("stub dc2 starts"), r"not up after (.|\n)*node dc2 is not ready(.|\n)*stub dc2 starts")
         self.assert_nothing_left()
 
     def test_an_instance_that_cannot_be_made_is_named_with_its_reason(self):
         (self.stub_dir / "store1.slow").touch()
         mano = {"active": "store1", "problems": {"fw-1": "starting: nft: syntax error"}}
         (self.stub_dir / "store1.json").write_text(json.dumps({"/api/v1/status": {"mano": mano}}))
-        self.assertRegex(self.up("--timeout", "3", expect=5).stderr, r"not up after .*\n  instance fw-1 is still starting: nft: syntax error")
+        self.assertRegex(self.up_until_time_is_out("fw-1"), r"not up after .*\n  instance fw-1 is still starting: nft: syntax error")
 
     def test_an_interrupted_up_undoes_itself(self):
         (self.stub_dir / "dc2.slow").touch()

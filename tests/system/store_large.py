@@ -9,6 +9,7 @@ import signal
 import subprocess
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor, wait
 
 from store_api import CLUSTER, NODES, SLOTS, TEXT, TOKEN, answer, row
 
@@ -71,11 +72,13 @@ def run(report, directory):
     glocal("up", config)
     fill("row/", ROWS)
 
-    with subprocess.Popen([GLOCAL, "watch", "user", "--count", str(ROWS), "--for", "120s", "-o", "json"], text=True,
-                          stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as late:
-        # Nobody reads what it says until another watch has had all.
-        told = timed("watch", "user", "--count", ROWS, "--for", "120s", "-o", "json")
-        for who, lines in (("a watcher", told.splitlines()), ("one that reads late", late.stdout)):
+    watch = ("watch", "user", "--count", str(ROWS), "--for", "120s", "-o", "json")
+    with subprocess.Popen([GLOCAL, *watch], text=True, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as late, ThreadPoolExecutor() as beside:
+        # Nobody reads what it says until another watch has had all; but after 30 s it would be cut off, and begin anew.
+        told = beside.submit(timed, *watch)
+        wait([told], timeout=15)
+        read_late = late.stdout.readlines()
+        for who, lines in (("a watcher", told.result().splitlines()), ("one that reads late", read_late)):
             keys = {json.loads(line).get("key") for line in lines} - {None}
             report.check(len(keys) == ROWS, f"{who} gets each row once", len(keys))
 
