@@ -131,7 +131,7 @@ std::vector<runtime::child_spec> edge_children(edge_surroundings in) {
     settings.checks_functions = here->checks_functions;
     settings.tags = here->tags;
     return parent.spawn<actors::vnf_host>(settings, here->driver, here->fast_path.statistics(), std::move(supervisor),
-                                          here->client(), here->directory, here->hosted);
+                                          here->uncached_client(), here->directory, here->hosted);
   });
   return children;
 }

@@ -30,6 +30,8 @@ struct edge_surroundings {
   store::lease_id lease = 0;
   /// The node's store client, asked for when an actor is made: it may have been restarted.
   std::function<caf::actor()> client;
+  /// The same without the cache that may be in front of it.
+  std::function<caf::actor()> uncached_client;
   std::shared_ptr<runtime::directory> directory;
   /// These outlive a restart of all of the edge's actors, as its switch and its functions do.
   std::shared_ptr<actors::trace_book> traces;

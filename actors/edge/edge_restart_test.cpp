@@ -127,7 +127,7 @@ TEST_CASE("a path does not lead to the ports of a function that has gone, and wa
   w.tell(miss);
   REQUIRE(w.fast_path.all<dataplane::set_path>().size() == 1);
 
-  caf::anon_send(agent, close_instance{"fw-1"});
+  caf::anon_send(agent, close_instance{"fw-1", 4, 5});
   open("optimiser-1", 4, 5);
   w.pass(10s);
   CHECK(w.fast_path.all<dataplane::set_path>().back().path.hops.at(0).is_missing());

@@ -29,6 +29,9 @@ public:
   expected<void, dataplane::submit_error> submit(dataplane::command&& order) override {
     if (is_busy)
       return unexpected{dataplane::submit_error::busy};
+    if (const auto* added = std::get_if<dataplane::add_port>(&order);
+        added && missing_devices.contains(added->port->id))
+      return unexpected{dataplane::submit_error::no_device};
     if (const auto* check = std::get_if<dataplane::send_check>(&order))
       answer(*check);
     else if (const auto* news = std::get_if<dataplane::set_detours>(&order))
@@ -79,6 +82,7 @@ public:
   }
 
   bool is_busy = false;
+  std::set<dataplane::port_id> missing_devices;
   /// `in` arms of functions that let nothing through, and edges that do not answer.
   std::set<dataplane::port_id> deaf;
   std::set<ip_address> deaf_rlocs;
@@ -107,6 +111,8 @@ public:
                                          const std::string& input) override {
     if (!running.contains(instance))
       return unexpected{std::string{"does not run"}};
+    if (!takes_state)
+      return unexpected{std::string{"no such command"}};
     return input.empty() ? states[instance] : states[instance] = input;
   }
   bool alive(const std::string& instance) const override {
@@ -115,6 +121,7 @@ public:
 
   std::set<std::string> running, broken, dead;
   std::map<std::string, std::string> states;
+  bool takes_state = true;
 };
 
 /// Carries out one operation, and is done.

@@ -89,8 +89,10 @@ struct open_instance {
   /// As of model::vnf_class.
   bool rewrites = false;
 };
+/// Its ports go, whether or not the agent got as far as to know them as the instance's.
 struct close_instance {
   std::string instance;
+  dataplane::port_id in = dataplane::no_port, out = dataplane::no_port;
 };
 
 /// VNF monitor → path keeper: an instance of this node came up or went down.

@@ -375,8 +375,11 @@ void switch_agent::refresh() {
 caf::result<void> switch_agent::open(const open_instance& instance) {
   // Directly, not by way of the waiting commands: the caller wants to know whether the device could be opened.
   for (const auto& port : {instance.in, instance.out}) {
-    const auto opened = southbound_.submit(add_port{port});
-    if (!opened)
+    const auto removes_it = [&](const command& order) {
+      const auto* removal = std::get_if<remove_port>(&order);
+      return removal != nullptr && removal->id == port.id;
+    };
+    if (std::ranges::any_of(waiting_, removes_it) || !southbound_.submit(add_port{port}))
       return caf::make_error(caf::sec::runtime_error, "port " + port.name + " (" + port.device + ") can't be opened");
     ++tally_.commands;
     names_.ports[port.id] = port.name;
@@ -412,21 +415,19 @@ void switch_agent::keep_ports_open() {
 }
 
 void switch_agent::close(const close_instance& instance) {
-  const auto arms = local_.extract(instance.instance);
-  if (!arms)
-    return;
+  local_.erase(instance.instance);
   all_paths_stale_ = true;
   refresh(); // paths go round the ports before those go
   // Those that can't must not lead there any more: the next function, of whatever class, gets the same ports.
   for (auto& [id, path] : programmed_) {
     auto& hops = path.order.path.hops;
-    if (const auto hop = std::ranges::find(hops, arms.mapped().in, &path_hop::in_arm); hop != hops.end()) {
+    if (const auto hop = std::ranges::find(hops, instance.in, &path_hop::in_arm); hop != hops.end()) {
       *hop = {.local = hop->local, .rloc = hop->rloc};
       submit(path.order);
     }
   }
-  submit(remove_port{arms.mapped().in});
-  submit(remove_port{arms.mapped().out});
+  submit(remove_port{instance.in});
+  submit(remove_port{instance.out});
 }
 
 void switch_agent::submit(command order) {

@@ -2,6 +2,7 @@
 
 #include "actors/edge/replace_child.hpp"
 #include "actors/model/codec.hpp"
+#include "actors/model/keys.hpp"
 #include "base/log.hpp"
 #include "runtime/errors.hpp"
 #include "runtime/transport.hpp"
@@ -43,11 +44,24 @@ private:
 
 /// Opening a port takes milliseconds; the agent may have a burst of events to handle first.
 constexpr std::chrono::milliseconds open_timeout{10'000};
-/// Between two looks at whether something still passes.
-constexpr std::chrono::milliseconds quiet_look{100};
+/// Between two looks at what is waited for: quiet, a row, the switch.
+constexpr std::chrono::milliseconds look_pause{100};
 
 runtime::wire_message reply_message(const model::lifecycle_reply& reply) {
   return runtime::make_message(mano_kind::lifecycle_reply, std::string_view{model::encode(reply)});
+}
+
+/// If anybody has asked.
+void tell(caf::typed_response_promise<runtime::wire_message>& promise, const model::lifecycle_reply& reply) {
+  if (promise.pending())
+    promise.deliver(reply_message(reply));
+}
+
+/// Whether a MANO may yet make `made` the instance of `row`, or has it ended.
+bool is_looked_after(const model::vnf_instance& made, const model::vnf_instance& row) {
+  const bool stays = row.phase != model::instance_phase::ending && row.phase != model::instance_phase::replacing;
+  return std::ranges::count(row.former_nodes, made.node) > 0 ||
+         (stays && row.next_node == made.node && row.generation < made.generation);
 }
 
 } // namespace
@@ -87,30 +101,32 @@ vnf_host::vnf_host(caf::actor_config& config, vnf_host_settings settings, std::s
                    const dataplane::counters& counters, caf::actor supervisor, caf::actor store_client,
                    std::shared_ptr<runtime::directory> directory, std::shared_ptr<hosted_instances> hosted)
     : runtime::observed_actor{config, "vnf host", edge_names::vnf_host(settings.node)}, settings_{std::move(settings)},
-      driver_{std::move(driver)}, counters_{counters}, supervisor_{std::move(supervisor)},
-      store_client_{std::move(store_client)}, directory_{std::move(directory)}, kept_{std::move(hosted)} {}
+      driver_{std::move(driver)}, counters_{counters}, supervisor_{std::move(supervisor)}, store_client_{std::move(
+                                                                                               store_client)},
+      directory_{std::move(directory)}, kept_{std::move(hosted)}, store_{*this, store_client_} {}
 
 caf::behavior vnf_host::make_behavior() {
   // Who asked for these has heard that nobody answers, and asks again.
-  std::erase_if(hosted_, [](const auto& each) { return !each.second.running; });
+  std::erase_if(hosted_, [](const auto& each) { return each.second.in.id == dataplane::no_port; });
   driver_actor_ = settings_.detached_driver ? spawn<driver_runner, caf::detached + caf::linked>(settings_.node, driver_)
                                             : spawn<driver_runner, caf::linked>(settings_.node, driver_);
   // The whole edge may have been restarted, and the agent have looked for this actor before it was there.
   open_again();
   for (const auto& [name, entry] : hosted_)
-    watch_instance(entry);
+    entry.running ? watch_instance(entry) : end(name, {});
   for (auto& [instance, vnf_class, arms] : driver_->take_survivors()) {
     spdlog::info("instance {} goes on from before the start", instance.name);
     enter(instance, vnf_class);
     open_arms(instance.name, std::move(arms), {});
   }
-  return {
+  return caf::message_handler{
       [this](runtime::wire_request_atom, const std::string&, const runtime::wire_message& message) {
         return on_request(message);
       },
       [this](const agent_started&) { open_again(); },
-      [this](runtime::tick_atom) { look_at_leaving(); },
-  };
+      [this](runtime::tick_atom) { look(); },
+  }
+      .or_else(store_.handler());
 }
 
 caf::result<runtime::wire_message> vnf_host::on_request(const runtime::wire_message& message) {
@@ -143,18 +159,18 @@ caf::result<runtime::wire_message> vnf_host::on_request(const runtime::wire_mess
 
 void vnf_host::instantiate(const model::instantiate_request& wanted, reply_promise promise) {
   const auto& name = wanted.instance.name;
-  if (wanted.instance.node != settings_.node) {
-    promise.deliver(reply_message({std::nullopt, "this is node " + settings_.node}));
-    return;
-  }
+  if (wanted.instance.node != settings_.node)
+    return tell(promise, {std::nullopt, "this is node " + settings_.node});
+  if (ending_.contains(name) || leaving_.contains(name))
+    return tell(promise, {std::nullopt, name + " has not ended here yet"});
+  if (const auto reading = judged_.find(name); reading != judged_.end())
+    reading->second = false;
   const auto known = hosted_.find(name);
   if (known != hosted_.end()) {
     const bool is_former = known->second.instance.generation < wanted.instance.generation;
-    if (is_former || !known->second.running) {
-      promise.deliver(
-          reply_message({std::nullopt, name + (is_former ? " has not left yet since it moved" : " is being started")}));
-      return;
-    }
+    if (is_former || !known->second.running)
+      return tell(promise,
+                  {std::nullopt, name + (is_former ? " has not left yet since it moved" : " is being started")});
     // Who asks again may have lost what the monitor published, as when the instance came here from another edge.
     if (const auto monitor = directory_->find(edge_names::vnf_monitor(settings_.node, name)))
       send(monitor, lease_regained{});
@@ -180,8 +196,10 @@ void vnf_host::enter(const model::vnf_instance& instance, const model::vnf_class
   auto& entry = hosted_[instance.name];
   entry.instance = instance;
   entry.instance.rloc = settings_.rloc;
+  entry.in.id = entry.out.id = dataplane::no_port;
   entry.health = vnf_class.health;
   entry.rewrites = vnf_class.rewrites;
+  entry.is_on_trial = !instance.former_nodes.empty();
   if (!settings_.checks_functions)
     entry.health.protocol = 0;
 }
@@ -193,32 +211,65 @@ void vnf_host::open_arms(const std::string& name, started_vnf started, reply_pro
   entry.in.id = free_port(offset);
   entry.out = std::move(started.out);
   entry.out.id = free_port(offset);
+  if (entry.in.id == dataplane::no_port || entry.out.id == dataplane::no_port)
+    return fail(name, "no port number is free", promise);
+  const bool moves_here = entry.is_on_trial && promise.pending();
+  tell_agent(name, !moves_here || entry.health.protocol == 0, promise);
+}
+
+void vnf_host::tell_agent(const std::string& name, bool serves, reply_promise promise) {
+  const auto& entry = hosted_.at(name);
   const auto agent = directory_->find(edge_names::switch_agent(settings_.node));
-  if (!agent || entry.in.id == dataplane::no_port || entry.out.id == dataplane::no_port)
-    return fail(name, agent ? "no port number is free" : "the switch agent is not running", promise);
-  request(agent, open_timeout, open_instance{name, entry.in, entry.out, entry.instance.generation, entry.rewrites})
+  if (!agent)
+    return fail(name, "the switch agent is not running", promise);
+  const auto generation = serves ? entry.instance.generation : 0;
+  request(agent, open_timeout, open_instance{name, entry.in, entry.out, generation, entry.rewrites})
       .then(
-          [this, name, promise]() mutable {
-            auto& running = hosted_[name];
+          [this, name, serves, promise]() mutable {
+            auto& running = hosted_.at(name);
+            if (!serves) {
+              warming_[name] = {promise, counters_.checks[running.in.id].sent.value(), clock().now() + warm_up_time};
+              return look_at_warming();
+            }
             running.running = true;
             spdlog::info("instance {} runs on ports {} and {}", name, running.in.id, running.out.id);
             watch_instance(running);
-            if (promise.pending())
-              promise.deliver(reply_message({running.instance, {}}));
+            tell(promise, {running.instance, {}});
           },
           [this, name, promise](const caf::error& error) mutable { fail(name, runtime::describe(error), promise); });
 }
 
 void vnf_host::open_again() {
-  const auto agent = directory_->find(edge_names::switch_agent(settings_.node));
   for (const auto& [name, entry] : hosted_)
-    if (agent && entry.running)
-      request(agent, open_timeout, open_instance{name, entry.in, entry.out, entry.instance.generation, entry.rewrites})
-          .then([] {},
-                [this, name = name](const caf::error& error) { note_error(name + ": " + runtime::describe(error)); });
+    open_again(name);
+}
+
+void vnf_host::open_again(const std::string& name) {
+  const auto agent = directory_->find(edge_names::switch_agent(settings_.node));
+  const auto known = hosted_.find(name);
+  if (!agent || known == hosted_.end() || !known->second.running || ending_.contains(name))
+    return;
+  const auto& entry = known->second;
+  request(agent, open_timeout, open_instance{name, entry.in, entry.out, entry.instance.generation, entry.rewrites})
+      .then([] {},
+            [this, name](const caf::error& error) {
+              note_error(name + ": " + runtime::describe(error));
+              unopened_.insert(name);
+              look_later();
+            });
+}
+
+void vnf_host::close_arms(const std::string& name) {
+  const auto agent = directory_->find(edge_names::switch_agent(settings_.node));
+  const auto known = hosted_.find(name);
+  if (agent && known != hosted_.end() && known->second.in.id != dataplane::no_port &&
+      known->second.out.id != dataplane::no_port)
+    send(agent, close_instance{name, known->second.in.id, known->second.out.id});
 }
 
 void vnf_host::watch_instance(const hosted_instance& entry) {
+  if (entry.is_on_trial) // its status would take the place of that of the instance which the row names
+    return look_later();
   vnf_monitor_settings settings;
   settings.instance = entry.instance;
   settings.health = entry.health;
@@ -262,11 +313,11 @@ void vnf_host::run_inside(const model::state_request& order, reply_promise promi
 void vnf_host::terminate(const model::terminate_request& order, reply_promise promise) {
   const auto& name = order.instance;
   const auto known = hosted_.find(name);
-  if (known != hosted_.end() && known->second.instance.generation > order.generation) {
-    promise.deliver(reply_message({known->second.instance, {}}));
-    return;
-  }
-  if (!order.when_quiet || known == hosted_.end() || !known->second.running)
+  if (known != hosted_.end() && known->second.instance.generation > order.generation)
+    return tell(promise, {known->second.instance, {}});
+  if (known != hosted_.end() && !known->second.running)
+    return tell(promise, {std::nullopt, name + " is being started"});
+  if (!order.when_quiet || known == hosted_.end() || ending_.contains(name))
     return end(name, std::move(promise));
   const auto [at, is_new] = leaving_.try_emplace(name);
   auto& its = at->second;
@@ -278,8 +329,7 @@ void vnf_host::terminate(const model::terminate_request& order, reply_promise pr
   stop_watching(name); // its checks are packets, too
   its.passed = passed(known->second);
   its.quiet_since = clock().now();
-  if (leaving_.size() == 1)
-    delayed_send(this, quiet_look, runtime::tick_atom_v);
+  look_later();
 }
 
 std::uint64_t vnf_host::passed(const hosted_instance& entry) const {
@@ -287,6 +337,63 @@ std::uint64_t vnf_host::passed(const hosted_instance& entry) const {
   for (const auto arm : {entry.in.id, entry.out.id})
     packets += counters_.ports[arm].tx_packets.value() + counters_.ports[arm].rx_packets.value();
   return packets;
+}
+
+void vnf_host::look_later() {
+  if (!std::exchange(will_look_, true))
+    delayed_send(this, look_pause, runtime::tick_atom_v);
+}
+
+void vnf_host::look() {
+  will_look_ = false;
+  look_at_warming();
+  look_at_leaving();
+  for (const auto& name : std::exchange(unopened_, {}))
+    open_again(name);
+  for (const auto& [name, entry] : hosted_)
+    if (entry.is_on_trial && entry.running) {
+      look_later();
+      if (judged_.try_emplace(name, true).second)
+        judge(name);
+    }
+}
+
+void vnf_host::judge(const std::string& name) {
+  store_.execute({store::get_op{store::table::instances, model::keys::instance(name)}}, [this, name](const auto& done) {
+    const bool counts = judged_.extract(name).mapped();
+    const auto known = hosted_.find(name);
+    if (!done || !counts || known == hosted_.end() || ending_.contains(name) || leaving_.contains(name))
+      return;
+    auto& entry = known->second;
+    const auto& found = done->front().found;
+    const auto row = found ? model::decode<model::vnf_instance>(found->value) : std::nullopt;
+    if (row && row->node == settings_.node) {
+      entry.is_on_trial = false;
+      watch_instance(entry);
+    } else if (!found || (row && !is_looked_after(entry.instance, *row))) {
+      spdlog::info("instance {} does not move here after all", name);
+      end(name, {});
+    }
+  });
+}
+
+void vnf_host::look_at_warming() {
+  for (auto next = warming_.begin(); next != warming_.end();) {
+    const auto at = next++;
+    const auto& entry = hosted_.at(at->first);
+    const auto& checks = counters_.checks[entry.in.id];
+    const bool works = checks.answered.value() > at->second.checked_before;
+    if (works || clock().now() >= at->second.until) {
+      const auto over = warming_.extract(at);
+      works ? tell_agent(over.key(), true, over.mapped().promise)
+            : fail(over.key(), "no packet comes through it", over.mapped().promise);
+      continue;
+    }
+    if (const auto agent = directory_->find(edge_names::switch_agent(settings_.node)))
+      send(agent,
+           check_of(entry.health, entry.in.id, entry.out.id, static_cast<std::uint32_t>(checks.sent.value() + 1)));
+    look_later();
+  }
 }
 
 void vnf_host::look_at_leaving() {
@@ -302,43 +409,43 @@ void vnf_host::look_at_leaving() {
   for (const auto& name : quiet)
     end(name, std::move(leaving_.extract(name).mapped().promise));
   if (!leaving_.empty())
-    delayed_send(this, quiet_look, runtime::tick_atom_v);
+    look_later();
 }
 
 void vnf_host::end(const std::string& name, reply_promise promise) {
   if (auto waiting = leaving_.extract(name))
     waiting.mapped().promise.deliver(reply_message({std::nullopt, "it was ended at once"}));
-  if (const auto agent = directory_->find(edge_names::switch_agent(settings_.node)))
-    send(agent, close_instance{name});
+  close_arms(name);
   stop_watching(name);
+  const auto under_way = ending_.insert(name);
   request(driver_actor_, instantiate_timeout, driver_stop{name})
       .then(
-          [this, name, promise](const driver_answer& answer) mutable {
-            if (!answer.failure.empty()) {
-              promise.deliver(reply_message({std::nullopt, answer.failure}));
-              return;
-            }
+          [this, name, under_way, promise](const driver_answer& answer) mutable {
+            ending_.erase(under_way);
+            if (!answer.failure.empty())
+              return tell(promise, {std::nullopt, answer.failure});
             settings_.tags->keep(name, {});
             auto ended = hosted_.extract(name);
             model::vnf_instance instance;
             if (ended)
               instance = ended.mapped().instance;
             instance.name = name;
-            promise.deliver(reply_message({instance, {}}));
+            tell(promise, {instance, {}});
           },
-          [promise](const caf::error& error) mutable {
-            promise.deliver(reply_message({std::nullopt, "driver: " + runtime::describe(error)}));
+          [this, under_way, promise](const caf::error& error) mutable {
+            ending_.erase(under_way);
+            tell(promise, {std::nullopt, "driver: " + runtime::describe(error)});
           });
 }
 
 void vnf_host::fail(const std::string& name, const std::string& why, reply_promise promise) {
   note_error(name + ": " + why);
   spdlog::error("instance {} could not be started: {}", name, why);
+  close_arms(name);
   hosted_.erase(name);
   request(driver_actor_, instantiate_timeout, driver_stop{name})
       .then([](const driver_answer&) {}, [](const caf::error&) {});
-  if (promise.pending())
-    promise.deliver(reply_message({std::nullopt, why}));
+  tell(promise, {std::nullopt, why});
 }
 
 dataplane::port_id vnf_host::free_port(std::size_t offset) const {
@@ -352,7 +459,10 @@ dataplane::port_id vnf_host::free_port(std::size_t offset) const {
 runtime::state_entries vnf_host::state_summary() const {
   runtime::state_entries out;
   for (const auto& [name, entry] : hosted_)
-    out.emplace_back(name, leaving_.contains(name) ? "leaving" : entry.running ? "running" : "starting");
+    out.emplace_back(name, leaving_.contains(name) ? "leaving"
+                           : !entry.running        ? "starting"
+                           : entry.is_on_trial     ? "on trial"
+                                                   : "running");
   return out;
 }
 

@@ -6,12 +6,18 @@
 // run in a detached actor; requests wait for each other there.
 // terminate, when quiet: of an instance that has moved away or was drained. Its monitor ends at once, as the new place
 // has one; its ports go, and the answer comes, when nothing has passed them for `quiet_time`.
+// Orders about one instance do not overtake each other: while it is being started or ended the other is refused, and
+// the MANO asks again.
+// What a move makes gets no flows, and is not said to run, before a check has come through it. Then it is on trial
+// until its row says that it is here: it serves, but has no monitor; when the row says that the move is off, it ends.
+// No MANO could order that: it may have died, or not reach this node.
 
 #include "actors/edge/messages.hpp"
 #include "actors/edge/path_tags.hpp"
 #include "actors/edge/vnf_driver.hpp"
 #include "actors/edge/vnf_monitor.hpp"
 #include "actors/model/codec.hpp"
+#include "actors/store/actor_store.hpp"
 #include "runtime/directory.hpp"
 #include "runtime/message.hpp"
 #include "runtime/observed.hpp"
@@ -21,6 +27,7 @@
 #include <chrono>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 namespace glocal::actors {
@@ -36,6 +43,8 @@ inline constexpr std::uint16_t run_command = runtime::kind_ranges::mano + 4;
 /// A driver's start may run several set-up commands of 20 s each.
 inline constexpr std::chrono::milliseconds instantiate_timeout{60'000};
 
+/// Until a function that has moved must let a check through; the MANO still waits then.
+inline constexpr std::chrono::milliseconds warm_up_time = instantiate_timeout / 2;
 /// Longer than packets stay in a function or on their way.
 inline constexpr std::chrono::milliseconds quiet_time{1000};
 /// What a function may have as its state: a frame carries it.
@@ -61,7 +70,7 @@ struct hosted_instance {
   model::health_check health;
   bool rewrites = false;
   dataplane::port_config in, out;
-  bool running = false;
+  bool running = false, is_on_trial = false;
 };
 /// By name.
 using hosted_instances = std::map<std::string, hosted_instance>;
@@ -69,7 +78,8 @@ using hosted_instances = std::map<std::string, hosted_instance>;
 class vnf_host : public runtime::observed_actor {
 public:
   /// @param supervisor starts the monitors. @param counters outlives the actor. @param hosted does, too: instances go
-  /// on while it is restarted, and keep their ports.
+  /// on while it is restarted, and keep their ports. @param store_client has no cache: an old row would end an instance
+  /// that is about to be moved here.
   vnf_host(caf::actor_config& config, vnf_host_settings settings, std::shared_ptr<vnf_driver> driver,
            const dataplane::counters& counters, caf::actor supervisor, caf::actor store_client,
            std::shared_ptr<runtime::directory> directory, std::shared_ptr<hosted_instances> hosted);
@@ -87,18 +97,35 @@ private:
     std::chrono::steady_clock::time_point quiet_since{};
   };
 
+  /// One that has its ports and has let no check through yet.
+  struct warm_up {
+    reply_promise promise;
+    /// Sequence number of the last check of what had its ports before.
+    std::uint64_t checked_before = 0;
+    std::chrono::steady_clock::time_point until{};
+  };
+
   caf::result<runtime::wire_message> on_request(const runtime::wire_message& message);
   void instantiate(const model::instantiate_request& wanted, reply_promise promise);
   void enter(const model::vnf_instance& instance, const model::vnf_class& vnf_class);
   /// @param promise not pending where nobody has asked.
   void open_arms(const std::string& name, started_vnf started, reply_promise promise);
-  /// Tells a new switch agent of the arms the switch already has.
+  /// @param serves false: paths go on leading to where its row says.
+  void tell_agent(const std::string& name, bool serves, reply_promise promise);
+  /// Tells a new switch agent of the arms the switch already has, until it has heard.
   void open_again();
+  void open_again(const std::string& name);
+  void close_arms(const std::string& name);
   void watch_instance(const hosted_instance& entry);
   void terminate(const model::terminate_request& order, reply_promise promise);
   /// Packets so far, in and out by either arm.
   [[nodiscard]] std::uint64_t passed(const hosted_instance& entry) const;
+  void look_later();
+  void look();
+  void look_at_warming();
   void look_at_leaving();
+  /// Reads the row of one that is on trial, and keeps it, ends it or waits.
+  void judge(const std::string& name);
   void end(const std::string& name, reply_promise promise);
   void stop_watching(const std::string& name);
   void run_inside(const model::state_request& order, reply_promise promise);
@@ -114,7 +141,16 @@ private:
   const std::shared_ptr<hosted_instances> kept_;
   hosted_instances& hosted_ = *kept_;
   caf::actor driver_actor_;
+  actor_store store_;
+  std::map<std::string, warm_up> warming_;
   std::map<std::string, departure> leaving_;
+  /// Once for each order that the driver has to stop it.
+  std::multiset<std::string> ending_;
+  /// Whose row is being read, and whether that still counts: an order to have it may be newer than the row.
+  std::map<std::string, bool> judged_;
+  /// Running, and not taken by the switch agent.
+  std::set<std::string> unopened_;
+  bool will_look_ = false;
 };
 
 } // namespace glocal::actors

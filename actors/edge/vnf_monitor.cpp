@@ -16,6 +16,18 @@ std::uint64_t without(std::uint64_t all, std::uint64_t ours) {
 
 } // namespace
 
+dataplane::send_check check_of(const model::health_check& rule, dataplane::port_id in, dataplane::port_id out,
+                               std::uint32_t sequence) {
+  dataplane::send_check order;
+  order.slot = in;
+  order.into = in;
+  order.out_of = out;
+  order.protocol = rule.protocol;
+  order.port = rule.port;
+  order.sequence = sequence;
+  return order;
+}
+
 vnf_monitor::vnf_monitor(caf::actor_config& config, vnf_monitor_settings settings, const dataplane::counters& counters,
                          std::shared_ptr<const vnf_driver> driver, caf::actor store_client,
                          std::shared_ptr<runtime::directory> directory)
@@ -77,13 +89,7 @@ void vnf_monitor::tell_keeper() {
 void vnf_monitor::send_check() {
   if (settings_.health.protocol == 0)
     return;
-  dataplane::send_check order;
-  order.slot = settings_.in_arm;
-  order.into = settings_.in_arm;
-  order.out_of = settings_.out_arm;
-  order.protocol = settings_.health.protocol;
-  order.port = settings_.health.port;
-  order.sequence = next_check_++;
+  const auto order = check_of(settings_.health, settings_.in_arm, settings_.out_arm, next_check_++);
   if (const auto agent = directory_->find(edge_names::switch_agent(settings_.instance.node)))
     send(agent, order);
 }

@@ -33,6 +33,10 @@ struct vnf_monitor_settings {
   std::chrono::milliseconds period{1000};
 };
 
+/// The order for one packet through the function between these arms; its fate is counted in `counters::checks[in]`.
+[[nodiscard]] dataplane::send_check check_of(const model::health_check& rule, dataplane::port_id in,
+                                             dataplane::port_id out, std::uint32_t sequence);
+
 class vnf_monitor : public runtime::observed_actor {
 public:
   /// @param counters and @param driver outlive the actor.

@@ -182,16 +182,8 @@ TEST_CASE("an instance moves with its state; its old place sends on and ends whe
   auto &dc1 = world.edges.at("dc1"), &dc2 = world.edges.at("dc2");
   dc1.driver->states["fw-1"] = "connections";
   world.put_path(0x10, {"fw-1"});
-  // Both edges know the path.
-  for (auto* edge : {&dc1, &dc2}) {
-    dataplane::packet_in miss;
-    miss.reason = dataplane::packet_in_reason::path_miss;
-    miss.spi = 0x10;
-    miss.hold = 1;
-    edge->fast_path.events.push_back(miss);
-    caf::anon_send(edge->at.directory->find(edge_names::switch_agent(edge == &dc1 ? "dc1" : "dc2")),
-                   runtime::wake_atom_v);
-  }
+  world.miss_path("dc1", 0x10);
+  world.miss_path("dc2", 0x10);
   world.pass(1s);
   dc1.fast_path.orders.clear();
   dc2.fast_path.orders.clear();

@@ -21,7 +21,7 @@ struct mano_edge {
 };
 
 struct mano_world {
-  explicit mano_world(const std::vector<std::string>& edge_names = {"dc1", "dc2"}) {
+  explicit mano_world(const std::vector<std::string>& edge_names = {"dc1", "dc2"}, bool checks_functions = false) {
     store_node_settings node_settings;
     node_settings.ring = ring;
     node_settings.config_register = process_register::factory(std::make_shared<process_register::values>());
@@ -34,14 +34,14 @@ struct mano_world {
     digests.node = "s1";
     simulation.own(simulation.system().spawn<digest_actor>(digests, s1_client));
     for (const auto& name : edge_names)
-      add_edge(name);
+      add_edge(name, checks_functions);
     pass(1s);
   }
 
   /// 172.16.N.2 for the Nth edge.
   [[nodiscard]] static ip_address rloc_of(std::size_t number) { return ip_address::v4(0xac100002u | number << 8); }
 
-  void add_edge(const std::string& name) {
+  void add_edge(const std::string& name, bool checks_functions) {
     auto& edge = edges[name];
     edge.at = simulation.node(name);
     edge.client = make_client(edge.at);
@@ -80,7 +80,7 @@ struct mano_world {
       settings.lease = lease;
       settings.first_port = 8;
       settings.detached_driver = false;
-      settings.checks_functions = false;
+      settings.checks_functions = checks_functions;
       return parent.spawn<vnf_host>(settings, edge.driver, edge.fast_path.statistics(), supervisor, edge.client,
                                     edge.at.directory, hosted);
     });
@@ -122,6 +122,16 @@ struct mano_world {
   void put_path(model::path_id id, const std::vector<std::string>& instances) {
     const model::service_path path{id, "web", instances};
     REQUIRE(execute(store::put_op{store::table::paths, model::keys::path(id), model::encode(path), 0}).ok());
+  }
+  /// A packet of the path comes to that edge, which has it from then on.
+  void miss_path(const std::string& node, model::path_id id) {
+    dataplane::packet_in miss;
+    miss.reason = dataplane::packet_in_reason::path_miss;
+    miss.spi = id;
+    miss.hold = 1;
+    auto& edge = edges.at(node);
+    edge.fast_path.events.push_back(miss);
+    caf::anon_send(edge.at.directory->find(edge_names::switch_agent(node)), runtime::wake_atom_v);
   }
   [[nodiscard]] std::vector<std::string> path(model::path_id id) {
     return read<model::service_path>(store::table::paths, model::keys::path(id))

@@ -539,6 +539,7 @@ std::vector<runtime::child_spec> daemon::parts::node_children() {
                                      .driver = drivers,
                                      .lease = lease(),
                                      .client = [this] { return edge_client(); },
+                                     .uncached_client = [this] { return client(); },
                                      .directory = directory,
                                      .traces = traces,
                                      .accounts = accounts,

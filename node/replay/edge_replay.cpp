@@ -182,6 +182,7 @@ void edge_replay::parts::start_node(const node_config& node) {
                                  .driver = driver,
                                  .lease = drivers.size(),
                                  .client = [this, name = node.name] { return client_at(name); },
+                                 .uncached_client = [this, name = node.name] { return client_at(name); },
                                  .directory = here.directory,
                                  .traces = is_self ? traces : std::make_shared<actors::trace_book>(),
                                  .detached_driver = false,
