@@ -29,9 +29,12 @@ public:
   expected<void, dataplane::submit_error> submit(dataplane::command&& order) override {
     if (is_busy)
       return unexpected{dataplane::submit_error::busy};
-    if (const auto* added = std::get_if<dataplane::add_port>(&order);
-        added && missing_devices.contains(added->port->id))
-      return unexpected{dataplane::submit_error::no_device};
+    if (const auto* added = std::get_if<dataplane::add_port>(&order)) {
+      if (missing_devices.contains(added->port->id))
+        return unexpected{dataplane::submit_error::no_device};
+      ports[added->port->id] = added->port->device;
+    } else if (const auto* removed = std::get_if<dataplane::remove_port>(&order))
+      ports.erase(removed->id);
     if (const auto* check = std::get_if<dataplane::send_check>(&order))
       answer(*check);
     else if (const auto* news = std::get_if<dataplane::set_detours>(&order))
@@ -67,6 +70,10 @@ public:
     }
     return count;
   }
+  dataplane::port_state state_of(dataplane::port_id id) const override {
+    const bool is_lost = devices != nullptr && ports.contains(id) && !devices->contains(ports.at(id));
+    return is_lost ? dataplane::port_state::lost : dataplane::port_state::open;
+  }
   void arm() override {}
   bool has_mappings() const override { return !all<dataplane::set_mappings>().empty(); }
   bool empty() const override { return events.empty() && traces.empty(); }
@@ -83,6 +90,9 @@ public:
 
   bool is_busy = false;
   std::set<dataplane::port_id> missing_devices;
+  /// The device of each open port, and all devices that there are; null: none is ever lost.
+  std::map<dataplane::port_id, std::string> ports;
+  const std::set<std::string>* devices = nullptr;
   /// `in` arms of functions that let nothing through, and edges that do not answer.
   std::set<dataplane::port_id> deaf;
   std::set<ip_address> deaf_rlocs;
@@ -100,7 +110,9 @@ public:
     if (broken.contains(instance.name))
       return unexpected{std::string{"no such image"}};
     running.insert(instance.name);
-    return started_vnf{};
+    started_vnf out;
+    out.in.device = out.out.device = instance.name;
+    return out;
   }
   expected<void, std::string> stop(const std::string& instance) override {
     running.erase(instance);

@@ -10,6 +10,7 @@
 #include "runtime/drain_ring.hpp"
 
 #include <algorithm>
+#include <bitset>
 #include <utility>
 
 namespace glocal::actors {
@@ -412,6 +413,19 @@ void switch_agent::keep_ports_open() {
       note_error(what);
     }
   }
+  remove_forgotten_ports();
+}
+
+/// Those of a function that has gone, when the agent before this one ended with its orders about them still waiting.
+void switch_agent::remove_forgotten_ports() {
+  std::bitset<max_ports> known;
+  for (const auto& port : settings_.ports)
+    known[port.id] = true;
+  for (const auto& [name, arms] : local_)
+    known[arms.in] = known[arms.out] = true;
+  for (port_id id = 0; id < max_ports; ++id)
+    if (!known[id] && southbound_.state_of(id) == port_state::lost)
+      (void)southbound_.submit(remove_port{id});
 }
 
 void switch_agent::close(const close_instance& instance) {

@@ -151,6 +151,7 @@ private:
   void submit(dataplane::command order);
   void submit_waiting();
   void keep_ports_open();
+  void remove_forgotten_ports();
 
   [[nodiscard]] const service_binding* binding_of(std::uint64_t cookie) const;
   /// Of the path's service as it is bound now; nullptr when either is not known.

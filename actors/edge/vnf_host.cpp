@@ -167,6 +167,12 @@ void vnf_host::instantiate(const model::instantiate_request& wanted, reply_promi
     reading->second = false;
   const auto known = hosted_.find(name);
   if (known != hosted_.end()) {
+    // Of an earlier instance of that name, or the store was restored: no order to end it would count.
+    if (known->second.instance.generation > wanted.instance.generation) {
+      known->second.is_on_trial = true;
+      look_later();
+      return tell(promise, {std::nullopt, "another " + name + " is still here"});
+    }
     const bool is_former = known->second.instance.generation < wanted.instance.generation;
     if (is_former || !known->second.running)
       return tell(promise,
@@ -367,11 +373,11 @@ void vnf_host::judge(const std::string& name) {
     auto& entry = known->second;
     const auto& found = done->front().found;
     const auto row = found ? model::decode<model::vnf_instance>(found->value) : std::nullopt;
-    if (row && row->node == settings_.node) {
+    if (row && row->node == settings_.node && row->generation == entry.instance.generation) {
       entry.is_on_trial = false;
       watch_instance(entry);
     } else if (!found || (row && !is_looked_after(entry.instance, *row))) {
-      spdlog::info("instance {} does not move here after all", name);
+      spdlog::info("instance {} ends here: its row does not name it", name);
       end(name, {});
     }
   });

@@ -67,11 +67,12 @@ std::optional<step> advance(const model::vnf_instance& row, const instance_view&
       return std::nullopt;
     return wants_to_move ? move(row, *vnf_class) : write(row, instance_phase::drained);
   case instance_phase::drained: return wants_to_move ? std::optional{move(row, *vnf_class)} : std::nullopt;
-  case instance_phase::replacing:
+  case instance_phase::replacing: return view.waits_for_flows() ? std::nullopt : std::optional{stop(row, false)};
   case instance_phase::ending:
-    if (view.waits_for_flows())
+    // Its row is all that knows of the places it has left.
+    if (view.waits_for_flows() || (!row.former_nodes.empty() && !view.is_overdue))
       return std::nullopt;
-    return stop(row, row.phase == instance_phase::ending);
+    return stop(row, true);
   }
   return std::nullopt;
 }

@@ -7,7 +7,7 @@
 //             ─ its recipe changed, and another one serves → replacing
 //   draining  ─ nothing crosses it → drained
 //   replacing ─ nothing crosses it ─ stop → starting
-//   ending    ─ nothing crosses it ─ stop → gone
+//   ending    ─ nothing crosses it, and where it was it has ended ─ stop → gone
 //
 // A step is an order to a node and the row that stands when it is done. Each may be carried out twice, and the row is
 // written by compare-and-set, so a MANO that dies between the two leaves nothing that the next one can't go on with.

@@ -57,6 +57,8 @@ TEST_CASE("each phase of an instance asks for its next step") {
   left.generation = 1;
   auto impatient = left;
   impatient.next_node = "dc2";
+  auto twice_there = left;
+  twice_there.phase = instance_phase::ending;
   struct row {
     const char* description;
     model::vnf_instance instance;
@@ -91,6 +93,8 @@ TEST_CASE("each phase of an instance asks for its next step") {
       {"stays so", instance(instance_phase::drained), quiet, firewall(true), "nothing"},
       {"ends, with flows", instance(instance_phase::ending), idle, firewall(true), "nothing"},
       {"ends", instance(instance_phase::ending), quiet, firewall(true), "stop at dc1, then gone"},
+      {"ends, and has not left yet", twice_there, quiet, firewall(true), "retire at dc0, then ending at dc1/1"},
+      {"for too long", twice_there, {.is_overdue = true}, firewall(true), "stop at dc1, then gone"},
       {"ends, dead", instance(instance_phase::ending), dead, firewall(true), "stop at dc1, then gone"},
   };
   for (const auto& [description, from, view, vnf_class, wanted] : rows) {

@@ -4,6 +4,9 @@
 
 #include <caf/send.hpp>
 
+#include <cstdlib>
+#include <random>
+
 using namespace glocal;
 using namespace glocal::actors;
 using namespace glocal::actors::testing;
@@ -44,26 +47,133 @@ awaited_reply terminate(mano_world& world, bool when_quiet = false) {
   return order(world, mano_kind::terminate, model::encode(model::terminate_request{"fw-1", 0, when_quiet}));
 }
 
-std::size_t open_ports(const mano_edge& edge) {
-  std::set<dataplane::port_id> open;
-  for (const auto& each : edge.fast_path.orders)
-    if (const auto* added = std::get_if<dataplane::add_port>(&each))
-      open.insert(added->port->id);
-    else if (const auto* removed = std::get_if<dataplane::remove_port>(&each))
-      open.erase(removed->id);
-  return open.size();
-}
-
 /// Function, ports and monitor: all of them, or none.
 void check_has_firewall(mano_world& world, const std::string& node, bool wanted) {
   INFO(node);
   const auto& edge = world.edges.at(node);
   CHECK(edge.driver->running.contains("fw-1") == wanted);
-  CHECK(open_ports(edge) == (wanted ? 2 : 0));
+  CHECK(edge.fast_path.ports.size() == (wanted ? 2 : 0));
   CHECK(static_cast<bool>(edge.at.directory->find(edge_names::vnf_monitor(node, "fw-1"))) == wanted);
 }
 
+/// What operators wish and what befalls the nodes, drawn by a seed.
+class unruly_cluster {
+public:
+  explicit unruly_cluster(std::uint64_t seed) : random_{seed} {
+    settings_.classes.emplace_back().name = "optimiser";
+    settings_.classes.back().stateful = false;
+    mano_ = world.add_mano("a", settings_);
+    world.pass(4s);
+  }
+
+  void step() {
+    draw(3) == 0 ? befall() : wish();
+    world.pass(std::chrono::milliseconds{std::array{0, 50, 300, 2000, 8000}[draw(5)]});
+  }
+  void mend() {
+    world.simulation.network().heal();
+    for (auto& [node, edge] : world.edges) {
+      edge.fast_path.is_busy = false;
+      edge.fast_path.deaf.clear();
+      edge.driver->takes_state = true;
+      edge.driver->broken.clear();
+      edge.driver->dead.clear();
+    }
+  }
+
+  const std::vector<std::string> nodes{"dc1", "dc2", "dc3"}, instances{"fw-1", "fw-2", "opt-1", "opt-2"};
+  mano_world world{nodes, true};
+
+private:
+  std::size_t draw(std::size_t below) { return random_() % below; }
+  const std::string& any(const std::vector<std::string>& of) { return of[draw(of.size())]; }
+
+  /// As the API writes it.
+  void wish() {
+    using enum model::instance_phase;
+    const auto& name = any(instances);
+    const auto& node = any(nodes);
+    const auto found = world.execute(store::get_op{store::table::instances, name}).found;
+    auto row = found ? model::decode<model::vnf_instance>(found->value).value()
+                     : model::vnf_instance{name, name[0] == 'f' ? "firewall" : "optimiser", node, {}, 0, starting};
+    const auto what = draw(6);
+    if (found && what == 0) {
+      row.phase = ending;
+    } else if (row.phase != starting && row.phase != ending) {
+      row.next_node = what > 2 && node != row.node ? node : "";
+      row.phase = what == 1 ? draining : what == 2 ? running : row.phase;
+    }
+    (void)world.execute(
+        store::compare_and_set_op{store::table::instances, name, model::encode(row), found ? found->version : 0, 0});
+  }
+
+  void befall() {
+    const auto& node = any(nodes);
+    auto& edge = world.edges.at(node);
+    const auto kill = [&](const std::string& name) {
+      if (const auto actor = edge.at.directory->find(name)) {
+        caf::anon_send_exit(actor, caf::exit_reason::kill);
+        world.pass(5s); // else its supervisor might give up
+      }
+    };
+    switch (draw(12)) {
+    case 0: return kill(edge_names::vnf_host(node));
+    case 1: return kill(edge_names::switch_agent(node));
+    case 2:
+      caf::anon_send_exit(mano_, caf::exit_reason::kill);
+      mano_ = world.add_mano("a", settings_);
+      return;
+    case 3: return world.simulation.network().partition({{node}, {"a"}});
+    case 4: return world.simulation.network().partition({{node}, {"a", "s1"}});
+    case 5: edge.fast_path.is_busy = true; return;
+    case 6: edge.fast_path.deaf = {8, 10, 12, 14}; return;
+    case 7: edge.driver->takes_state = false; return;
+    case 8: (draw(2) == 0 ? edge.driver->broken : edge.driver->dead).insert(any(instances)); return;
+    default: return mend();
+    }
+  }
+
+  std::mt19937_64 random_;
+  mano_settings settings_ = one_movable_firewall();
+  caf::actor mano_;
+};
+
 } // namespace
+
+TEST_CASE("whatever is wished and fails, the edges have what the rows say in the end") {
+  const auto* given = std::getenv("GLOCAL_SEED");
+  const auto first = given != nullptr ? std::strtoull(given, nullptr, 10) : 1;
+  const auto seed = first + GENERATE(range(0, 20));
+  INFO("replay: GLOCAL_SEED=" << seed << " mano_test \"whatever is wished*\"");
+  unruly_cluster cluster{seed};
+  auto& world = cluster.world;
+  for (int i = 0; i < 60; ++i)
+    cluster.step();
+  cluster.mend();
+  world.pass(2min);
+  std::map<std::string, std::set<std::string>> wanted;
+  for (const auto& name : cluster.instances) {
+    INFO(name);
+    const auto row = world.instance(name);
+    const auto status = world.read<model::instance_status>(
+        store::table::status, model::keys::status(name[0] == 'f' ? "firewall" : "optimiser", name));
+    CHECK(status.has_value() == !row.name.empty());
+    if (row.name.empty())
+      continue;
+    wanted[row.node].insert(name);
+    CHECK((row.phase == model::instance_phase::running || row.phase == model::instance_phase::drained));
+    CHECK((row.next_node.empty() && row.former_nodes.empty()));
+    CHECK((status && status->healthy));
+  }
+  for (const auto& [node, edge] : world.edges) {
+    INFO(node);
+    CHECK(edge.driver->running == wanted[node]);
+    CHECK(edge.fast_path.ports.size() == 2 * wanted[node].size());
+    for (const auto& name : cluster.instances)
+      CHECK(static_cast<bool>(edge.at.directory->find(edge_names::vnf_monitor(node, name))) ==
+            wanted[node].contains(name));
+  }
+}
 
 TEST_CASE("what a move has made goes when the move is called off") {
   mano_world world{{"dc1", "dc2", "dc3"}};
@@ -137,6 +247,26 @@ TEST_CASE("a function that is slow to begin gets its flows when packets come thr
   }
 }
 
+TEST_CASE("an instance whose row is put back to before its moves is made anew, and can be ended") {
+  mano_world world;
+  const auto mano = world.add_mano("a", one_movable_firewall());
+  world.pass(4s);
+  const auto backed_up = world.instance("fw-1");
+  for (const auto* node : {"dc2", "dc1"}) {
+    world.edit("fw-1", [&](auto& row) { row.next_node = node; });
+    world.pass(5s);
+  }
+  REQUIRE(world.instance("fw-1").generation == 2);
+  caf::anon_send_exit(mano, caf::exit_reason::kill);
+  world.edit("fw-1", [&](auto& row) { row = backed_up; });
+  (void)world.add_mano("b", one_movable_firewall());
+  world.pass(15s);
+  check_has_firewall(world, "dc1", true);
+  world.edit("fw-1", [](auto& row) { row.phase = model::instance_phase::ending; });
+  world.pass(10s);
+  check_has_firewall(world, "dc1", false);
+}
+
 TEST_CASE("an instance that can't be made takes no port of the edge along") {
   mano_world world;
   auto& edge = world.edges.at("dc1");
@@ -199,5 +329,20 @@ TEST_CASE("a new switch agent hears of the instances though the switch is busy w
   edge.fast_path.orders.clear();
   edge.fast_path.is_busy = false;
   world.pass(3s);
-  check_has_firewall(world, "dc1", true);
+  CHECK(edge.fast_path.all<dataplane::add_port>().size() == 2);
+}
+
+TEST_CASE("ports go though the agent ends whose orders to remove them wait") {
+  mano_world world;
+  auto& edge = world.edges.at("dc1");
+  (void)instantiate(world);
+  world.pass(1s);
+  edge.fast_path.is_busy = true;
+  (void)terminate(world);
+  world.pass(1s);
+  caf::anon_send_exit(edge.at.directory->find(edge_names::switch_agent("dc1")), caf::exit_reason::kill);
+  world.pass(1s);
+  edge.fast_path.is_busy = false;
+  world.pass(3s);
+  check_has_firewall(world, "dc1", false);
 }

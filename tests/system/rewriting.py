@@ -64,7 +64,8 @@ def config(directory):
     """Figure 3 of tenant 7, with two NATs in the middle, one beside each of its neighbours."""
     program = directory / "nat.py"
     program.write_text(NAT)
-    nat = f"  - {{name: nat, driver: process, rewrites: true, tenants: [7], command: exec python3 {program}, transfer: {{export: echo, import: cat}}}}\n"
+    command = f"if test -e {directory}/slow; then sleep 2; fi; exec python3 {program}"
+    nat = f"  - {{name: nat, driver: process, rewrites: true, tenants: [7], command: {command}, transfer: {{export: echo, import: cat}}}}\n"
     file = directory / "rewriting.yaml"
     file.write_text(edited(CONFIG.read_text(), [
         ("  - name: tcp-optimiser\n", nat + "  - name: tcp-optimiser\n    tenants: [7]\n"),
@@ -87,7 +88,7 @@ def flows_of_nats():
     return sum(each.get("flows", 0) for each in glocal_json("vnf", "instances")["instances"] if each["class"] == "nat")
 
 
-def check_lasting_connections(report):
+def check_lasting_connections(report, directory):
     def kill_agents():
         for edge in "dc1", "dc2":
             glocal("actors", "kill", f"edge/{edge}/switch", "--node", edge)
@@ -98,6 +99,7 @@ def check_lasting_connections(report):
         eventually(lambda: (now := status_by_node()["dc2"]).get("ready") and now["pid"] != pid, "dc2 is back", 60)
 
     def move():
+        (directory / "slow").touch()  # for longer than it takes to be called dead
         glocal("vnf", "move", "nat-1", "--to", "dc2")
 
     def answered():
@@ -110,7 +112,7 @@ def check_lasting_connections(report):
         answered()
         eventually(lambda: flows_of_nats() == len(glocal_json("flow", "ls")["flows"]), "the NATs have as many flows as the store")
         report.check(True, "the NATs say how many flows they have", flows_of_nats())
-        for what, step in ("their switch agents are killed", kill_agents), ("a NAT moves", move), ("their edge is killed", kill_edge):
+        for what, step in ("their switch agents are killed", kill_agents), ("a NAT moves that is slow to begin", move), ("their edge is killed", kill_edge):
             step()
             going = answered()
             report.check(all(going), f"connections through the NATs go on when {what}", f"{sum(going)} of {len(going)}")
@@ -136,7 +138,7 @@ def scenario(report, directory):
                  ", ".join(f"{name} {count}" for name, count in crossed.items()))
     drops = dropped()
     report.check(not any(drops.values()), "no edge dropped a packet", str(drops))
-    check_lasting_connections(report)
+    check_lasting_connections(report, directory)
 
 
 if __name__ == "__main__":
