@@ -3,23 +3,25 @@
 #include "tools/glocal_catalogue.hpp"
 #include "tools/glocal_options.hpp"
 
+#include <atomic>
 #include <csignal>
 #include <cstdlib>
 
 namespace glocal::cli {
 namespace {
 
-volatile std::sig_atomic_t signalled = 0;
+/// Without a lock, so that a handler may set it; any thread reads it.
+std::atomic<bool> signalled = false;
 
 } // namespace
 
 bool was_interrupted() noexcept {
-  return signalled != 0;
+  return signalled;
 }
 
 void watch_signals() {
   struct sigaction action {};
-  action.sa_handler = [](int) { signalled = 1; };
+  action.sa_handler = [](int) { signalled = true; };
   // Without SA_RESTART: a wait ends and its loop looks.
   for (const int number : {SIGINT, SIGTERM, SIGHUP})
     ::sigaction(number, &action, nullptr);

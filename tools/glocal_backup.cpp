@@ -1,6 +1,8 @@
 #include "tools/glocal_backup.hpp"
 
+#include "base/base64.hpp"
 #include "node/backup/backup_directory.hpp"
+#include "node/daemon/object_writer.hpp"
 #include "node/launcher/node_client.hpp"
 #include "tools/glocal_answers.hpp"
 #include "tools/glocal_clusters.hpp"
@@ -9,10 +11,12 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <ctime>
 #include <iostream>
 #include <map>
+#include <mutex>
 #include <set>
 #include <thread>
 
@@ -31,6 +35,8 @@ constexpr auto page_retry_pause = 200ms;
 constexpr auto progress_period = 1s;
 /// A batch of the API: well below what it takes.
 constexpr std::size_t batch_rows = 500, batch_bytes = std::size_t{256} << 10;
+/// Of a restore. With one, client and nodes took turns, and both waited for each sync.
+constexpr std::size_t slots_at_once = 4;
 constexpr double batch_patience_s = 15;
 /// Of a batch that names leases which have ended.
 constexpr int most_repeats = 3;
@@ -191,10 +197,17 @@ int store_backup(const backup_options& options) {
 
 namespace {
 
-/// One way through a backup's rows, in batches of the API.
+using row_list = std::vector<node::backup_row>;
+
+bool can_be_named(const node::backup_row& row) {
+  const auto key = from_base64(row.key);
+  return store::parse_table(row.table) && key && !key->empty() && key->size() <= store::limits::key_bytes;
+}
+
+/// The ways through a backup's rows, in batches of the API; several slots at a time.
 class restorer {
 public:
-  restorer(store_nodes& nodes, const node::backup_reader& from, const restore_options& options)
+  restorer(const store_nodes& nodes, const node::backup_reader& from, const restore_options& options)
       : nodes_{nodes}, from_{from}, options_{options} {}
 
   /// Rows that hang on a lease are a running node's, and neither in the way nor written over.
@@ -208,52 +221,52 @@ public:
 
   /// How the store is different from the backup.
   int compare(difference& out) {
-    std::uint64_t there = 0, met = 0;
-    for (const auto each : store::all_tables) {
-      const std::string name{store::name(each)};
-      if (is_derived(name))
-        continue;
-      if (const auto code = count(name, there); code != done)
-        return code;
-    }
-    const auto code = walk("checking", false, [&](const json& operations, const std::vector<std::string>& values) {
-      const auto reply = nodes_.call("/api/v1/store/batch", body_of(operations), true);
-      return each_result(reply, operations.size(), [&](std::size_t i, const json& result) {
+    std::uint64_t there = 0;
+    std::set<std::string> in_use;
+    for (const auto each : store::all_tables)
+      if (const std::string name{store::name(each)}; !is_derived(name))
+        if (const auto code = count(name, there, in_use); code != done)
+          return code;
+    const auto code = walk("checking", false, [&](worker& by, row_list& rows) {
+      // One that can't be a row is asked for, to be refused before anything is written.
+      const auto absent =
+          std::erase_if(rows, [&](const auto& row) { return !in_use.contains(row.table) && can_be_named(row); });
+      const auto reply = rows.empty() ? store_nodes::reply{200, json::object(), {}} : by.call(body_of(rows, false));
+      const std::lock_guard lock{mutex_};
+      out.absent += absent;
+      return each_result(reply, rows, [&](const node::backup_row& row, const json& result) {
         const auto& found = at(result, {"found"});
-        const bool owned = found.is_object() && found.contains("lease");
-        met += found.is_object() && !owned;
-        if (!found.is_object()) {
+        if (!found.is_object())
           ++out.absent;
-        } else if (owned) {
+        else if (found.contains("lease"))
           ++out.owned;
-        } else if (at(found, {"value_base64"}) == json(values[i])) {
+        else if (at(found, {"value_base64"}) == row.value)
           ++out.same;
-        } else if (out.other++ == 0) {
-          out.example = "table " + cell(at(operations[i], {"table"})) + ", key (base64) " +
-                        cell(at(operations[i], {"key_base64"}));
-        }
+        else if (out.other++ == 0)
+          out.example = "table " + cell(row.table) + ", key (base64) " + cell(row.key);
         return done;
       });
     });
     // While others write, rows may come and go between the two counts.
-    out.foreign = there - std::min(there, met);
+    out.foreign = there - std::min(there, out.same + out.other);
     return code;
   }
 
   int write(std::uint64_t& written, std::uint64_t& refused) {
-    return walk("restore", true, [&](const json& operations, const std::vector<std::string>&) {
-      auto reply = nodes_.call("/api/v1/store/batch", body_of(operations), true);
-      for (int again = 0; again < most_repeats && grant_ended(operations, reply); ++again)
-        reply = nodes_.call("/api/v1/store/batch", body_of(operations), true);
-      return each_result(reply, operations.size(), [&](std::size_t i, const json& result) {
-        const auto code = cell(at(result, {"code"}));
+    return walk("restore", true, [&](worker& by, row_list& rows) {
+      const auto body = body_of(rows, true);
+      auto reply = by.call(body);
+      for (int again = 0; again < most_repeats && by.grant_ended(rows, reply); ++again)
+        reply = by.call(body);
+      const std::lock_guard lock{mutex_};
+      return each_result(reply, rows, [&](const node::backup_row& row, const json& result) {
+        const auto& code = at(result, {"code"});
         if (code == "no_such_lease") {
           complain("a lease ran out before all that hangs on it was written; run it again");
           return failed;
         }
-        const bool same = at(result, {"found", "value_base64"}) == at(operations[i], {"value_base64"});
         // One that hangs on a lease is a running node's.
-        if (code == "ok" || same)
+        if (code == "ok" || at(result, {"found", "value_base64"}) == row.value)
           ++written;
         else if (at(result, {"found", "lease"}).is_null())
           ++refused;
@@ -263,28 +276,70 @@ public:
   }
 
 private:
-  /// Nobody else writes these rows, so it does no harm when one is written twice.
-  static std::string body_of(const json& operations) {
-    return json{{"operations", operations}, {"encoding", "base64"}, {"timeout_ms", 5000}, {"repeat", true}}.dump();
-  }
+  /// What each thread has for itself.
+  struct worker {
+    store_nodes nodes;
+    /// Of the leases so far, in milliseconds.
+    std::map<std::string, std::uint64_t> ttls{};
 
-  static int each_result(const store_nodes::reply& reply, std::size_t expected,
-                         const std::function<int(std::size_t, const json&)>& use) {
-    if (reply.status != 200)
-      return complain_of(reply);
-    const auto& results = list(at(reply.body, {"results"}));
-    if (results.size() != expected) {
-      complain("a node answers with " + std::to_string(results.size()) + " results to " + std::to_string(expected) +
-               " operations");
-      return failed;
+    store_nodes::reply call(const std::string& batch) { return nodes.call("/api/v1/store/batch", batch, true); }
+    store_nodes::reply grant(const std::string& lease) {
+      return nodes.call("/api/v1/store/lease/grant", json{{"lease", lease}, {"ttl_ms", ttls.at(lease)}}.dump(), true);
     }
-    for (std::size_t i = 0; i < results.size(); ++i)
-      if (const auto code = use(i, results[i]); code != done)
-        return code;
-    return done;
+    /// A large slot takes longer than a lease lasts whose owner is gone. @return whether some were, and are granted
+    /// again.
+    bool grant_ended(const row_list& rows, const store_nodes::reply& reply) {
+      std::set<std::string> ended;
+      const auto& results = list(at(reply.body, {"results"}));
+      for (std::size_t i = 0; i < std::min(results.size(), rows.size()); ++i)
+        if (at(results[i], {"code"}) == "no_such_lease")
+          ended.insert(rows[i].lease);
+      return !ended.empty() &&
+             std::ranges::all_of(ended, [&](const auto& id) { return ttls.contains(id) && grant(id).status == 200; });
+    }
+  };
+  /// Called on any thread. @return an exit code; the reason is printed.
+  using batch_use = std::function<int(worker&, row_list&)>;
+
+  /// Nobody else writes these rows, so it does no harm when one is written twice.
+  [[nodiscard]] std::string body_of(const row_list& rows, bool writes) const {
+    std::string out = R"({"encoding":"base64","timeout_ms":5000,"repeat":true,"brief":true,"operations":[)";
+    for (const auto& row : rows) {
+      if (&row != &rows.front())
+        out += ',';
+      node::object_writer one{out};
+      // What hangs on a lease goes with it: it must not take the place of a running node's row.
+      one.add("operation", !writes ? "get" : options_.overwrite && row.lease.empty() ? "put" : "put-if-absent");
+      one.add("table", row.table);
+      one.add("key_base64", row.key);
+      if (writes)
+        one.add("value_base64", row.value);
+      if (writes && !row.lease.empty())
+        one.add("lease", row.lease);
+    }
+    return out + "]}";
   }
 
-  int count(const std::string& table, std::uint64_t& total) {
+  /// Says nothing once another thread has said why it ends. REQUIRES: mutex_ is held.
+  int each_result(const store_nodes::reply& reply, const row_list& rows,
+                  const std::function<int(const node::backup_row&, const json&)>& use) {
+    if (code_ != done)
+      return code_;
+    if (reply.status != 200)
+      return code_ = complain_of(reply);
+    const auto& results = list(at(reply.body, {"results"}));
+    if (results.size() != rows.size()) {
+      complain("a node answers with " + std::to_string(results.size()) + " results to " + std::to_string(rows.size()) +
+               " operations");
+      return code_ = failed;
+    }
+    for (std::size_t i = 0; i < rows.size() && code_ == done; ++i)
+      code_ = use(rows[i], results[i]);
+    return code_;
+  }
+
+  /// Adds its rows without a lease to `total`, and its name to `in_use` if it has any at all.
+  int count(const std::string& table, std::uint64_t& total, std::set<std::string>& in_use) {
     std::string continuation;
     do {
       const auto reply = nodes_.call("/api/v1/store/scan?table=" + table + "&encoding=base64" +
@@ -292,8 +347,10 @@ private:
                                      std::nullopt, true);
       if (reply.status != 200)
         return complain_of(reply);
-      for (const auto& row : list(at(reply.body, {"entries"})))
+      for (const auto& row : list(at(reply.body, {"entries"}))) {
+        in_use.insert(table);
         total += at(row, {"lease"}).is_null();
+      }
       const auto& next = at(reply.body, {"continuation"});
       continuation = next.is_string() ? next.get<std::string>() : std::string{};
       if (was_interrupted())
@@ -302,94 +359,74 @@ private:
     return done;
   }
 
-  /// Gives all rows, in batches of operations with their values.
-  int walk(const std::string& what, bool writes,
-           const std::function<int(const json&, const std::vector<std::string>&)>& use) {
+  int walk(const std::string& what, bool grants, const batch_use& use) {
+    const auto& slots = from_.manifest().slots;
     progress shown{what};
-    std::uint64_t rows = 0;
-    const auto& manifest = from_.manifest();
-    for (const auto& slot : manifest.slots) {
-      int code = done;
-      auto operations = json::array();
-      std::vector<std::string> values;
-      std::size_t bytes = 0;
-      const auto flush = [&] {
-        if (!operations.empty() && code == done)
-          code = use(operations, values);
-        rows += operations.size();
-        operations = json::array();
-        values.clear();
-        bytes = 0;
-        shown.say(slot.slot + 1, manifest.slot_count, rows);
-        return code == done && !was_interrupted();
-      };
-      const auto read = from_.read(
-          slot,
-          [&](const node::backup_lease& lease) {
-            if (writes) {
-              ttls_[lease.id] = lease.ttl_ms;
-              code = grant(lease);
-            }
-            return code == done;
-          },
-          [&](const node::backup_row& row) {
-            if (is_derived(row.table))
-              return true;
-            // What hangs on a lease goes with it: it must not take the place of a running node's row.
-            const bool over = options_.overwrite && row.lease.empty();
-            json one{{"operation", !writes ? "get"
-                                   : over  ? "put"
-                                           : "put-if-absent"},
-                     {"table", row.table},
-                     {"key_base64", row.key}};
-            if (writes) {
-              one["value_base64"] = row.value;
-              if (!row.lease.empty())
-                one["lease"] = row.lease;
-            }
-            bytes += row.key.size() + row.value.size();
-            operations.push_back(std::move(one));
-            values.push_back(row.value);
-            return (operations.size() < batch_rows && bytes < batch_bytes) || flush();
-          });
-      if (!read) {
-        complain(read.error());
-        return failed;
-      }
-      if (code == done)
-        (void)flush();
-      if (was_interrupted())
-        return interrupted;
-      if (code != done)
-        return code;
-    }
-    return done;
+    std::atomic<std::size_t> next = 0;
+    std::uint64_t finished = 0, rows = 0; // guarded by mutex_
+    const auto use_and_say = [&](worker& by, row_list& batch) {
+      const auto count = batch.size();
+      const auto code = use(by, batch);
+      const std::lock_guard lock{mutex_};
+      shown.say(finished, slots.size(), rows += count);
+      return code;
+    };
+    std::vector<std::jthread> threads;
+    for (std::size_t i = 0; i < slots_at_once; ++i, nodes_.next())
+      threads.emplace_back([&, self = worker{nodes_}]() mutable {
+        for (auto slot = next++; slot < slots.size() && walk(slots[slot], self, grants, use_and_say); slot = next++) {
+          const std::lock_guard lock{mutex_};
+          ++finished;
+        }
+      });
+    threads.clear();
+    return was_interrupted() ? interrupted : code_;
   }
 
-  int grant(const node::backup_lease& lease) {
-    const auto reply =
-        nodes_.call("/api/v1/store/lease/grant", json{{"lease", lease.id}, {"ttl_ms", lease.ttl_ms}}.dump(), true);
-    return reply.status == 200 ? done : complain_of(reply);
+  /// @return whether to go on with another slot.
+  bool walk(const node::backup_slot& slot, worker& self, bool grants, const batch_use& use) {
+    row_list batch;
+    std::size_t bytes = 0;
+    bool goes_on = true;
+    const auto flush = [&] {
+      goes_on = goes_on && (batch.empty() || use(self, batch) == done) && !was_interrupted();
+      batch.clear();
+      bytes = 0;
+      return goes_on;
+    };
+    const auto read = from_.read(
+        slot,
+        [&](const node::backup_lease& lease) {
+          if (!grants)
+            return true;
+          self.ttls[lease.id] = lease.ttl_ms;
+          const auto reply = self.grant(lease.id);
+          const std::lock_guard lock{mutex_};
+          if (reply.status != 200 && code_ == done)
+            code_ = complain_of(reply);
+          return goes_on = code_ == done;
+        },
+        [&](const node::backup_row& row) {
+          if (is_derived(row.table))
+            return true;
+          bytes += row.key.size() + row.value.size();
+          batch.push_back(row);
+          return (batch.size() < batch_rows && bytes < batch_bytes) || flush();
+        });
+    if (read)
+      return flush();
+    const std::lock_guard lock{mutex_};
+    complain(read.error());
+    code_ = failed;
+    return false;
   }
 
-  /// A large slot takes longer than a lease lasts whose owner is gone. @return whether some were, and are granted
-  /// again.
-  bool grant_ended(const json& operations, const store_nodes::reply& reply) {
-    std::set<std::string> ended;
-    const auto& results = list(at(reply.body, {"results"}));
-    for (std::size_t i = 0; i < std::min(results.size(), operations.size()); ++i)
-      if (cell(at(results[i], {"code"})) == "no_such_lease")
-        ended.insert(cell(at(operations[i], {"lease"})));
-    return !ended.empty() && std::ranges::all_of(ended, [&](const std::string& id) {
-      return ttls_.contains(id) && grant({id, ttls_.at(id)}) == done;
-    });
-  }
-
-  store_nodes& nodes_;
+  store_nodes nodes_;
   const node::backup_reader& from_;
   const restore_options& options_;
-  /// Of the leases so far, in milliseconds.
-  std::map<std::string, std::uint64_t> ttls_;
+  /// Guards `code_`, standard error, and what a walk adds up.
+  std::mutex mutex_;
+  int code_ = done;
 };
 
 } // namespace

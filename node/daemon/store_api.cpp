@@ -27,8 +27,17 @@ api_answer run_one(const store_caller& caller, std::string_view verb, store_requ
 
 api_answer run_batch(const store_caller& caller, store_request request) {
   const auto form = request.manner.form;
-  const auto reply = caller.execute(std::move(request.operations), request.manner.within, !request.may_repeat);
-  return reply ? answer_of(*reply, form) : answer_of(reply.error());
+  std::vector<std::size_t> brief;
+  for (std::size_t i = 0; request.is_brief && i < request.operations.size(); ++i)
+    if (!std::holds_alternative<store::get_op>(request.operations[i]))
+      brief.push_back(i);
+  auto reply = caller.execute(std::move(request.operations), request.manner.within, !request.may_repeat);
+  if (!reply)
+    return answer_of(reply.error());
+  for (const auto i : brief)
+    if ((*reply)[i].ok())
+      (*reply)[i].found.reset();
+  return answer_of(*reply, form);
 }
 
 api_answer run_scan(const store_caller& caller, store_scan request) {

@@ -335,6 +335,7 @@ store_request parse_batch(std::string_view body) {
     }
   }
   out.may_repeat = from.flag("repeat");
+  out.is_brief = from.flag("brief");
   out.manner = manner_in(from);
   from.end();
   check_size(out.operations);

@@ -38,6 +38,8 @@ struct store_request {
   store_manner manner;
   /// Writes whose outcome is unknown are sent again, and so may happen twice.
   bool may_repeat = false;
+  /// Of a batch: writes that succeed do not give their rows back.
+  bool is_brief = false;
 };
 struct store_scan {
   store::table from{};

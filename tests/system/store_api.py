@@ -156,6 +156,10 @@ def check_operations(report):
     report.check(status == got == 200 and base64.b64decode(body["value_base64"]) == large, "a value of 256 KiB", f"{status} {got}")
     results = answer("s1", "batch", body={"operations": [{"operation": "put", **row(f"page/{i:03}", str(i))} for i in range(250)]})[1]["results"]
     report.check(len(results) == 250 and all(each["code"] == "ok" for each in results), "a batch", f"{len(results)} results")
+    mixed = [{"operation": "put", **row("page/000", "0")}, {"operation": "put-if-absent", **row("page/001", "other")},
+             {"operation": "get", "table": "user", "key": "page/002"}]
+    said = [each.get("found", {}).get("value") for each in answer("s1", "batch", body={"operations": mixed, "brief": True})[1]["results"]]
+    report.check(said == [None, "1", "2"], "a brief one leaves out what was written, and nothing else", said)
     seen, pages, more = [], 0, ""
     while more is not None:
         page = answer("s2", f"scan?table=user&prefix=page/&limit=100{more}")[1]
@@ -411,7 +415,7 @@ for i in range(100000):
 
 def check_long_restore(report, directory):
     """Of a store that had one slot, with a lease that is over before its row comes."""
-    rows, lease = 60_000, "00000000000000aa"
+    rows, lease = 150_000, "00000000000000aa"
     lines = [{}, {"lease": lease, "ttl_ms": 1000}]
     lines += ({"table": "user", "key_base64": base64.b64encode(b"long/%d" % n).decode(), "value_base64": ""} for n in range(rows))
     lines[-1]["lease"] = lease
