@@ -52,6 +52,22 @@ TEST_CASE("a class that no row of the store has room for is reported") {
   CHECK(loaded.error().at(0).line == 10);
 }
 
+TEST_CASE("a service that no row of the store has room for is reported") {
+  std::string matches = "[{protocol: tcp, source: '2001:db8::/32', destination: '2001:db9::/32', destination_ports: [1";
+  for (int port = 2; port <= 1024; ++port)
+    matches += ", " + std::to_string(port);
+  matches += "]}]";
+  std::string branches;
+  for (std::size_t i = 0; i < model::chain_branch::max; ++i)
+    branches += ", {when: " + matches + ", classes: firewall}";
+  const auto loaded = load_class(", scale: {max: 1}}\nservices:\n  - {name: web, match: " + matches +
+                                 ", chain: [firewall" + branches + "]");
+  REQUIRE_FALSE(loaded);
+  CHECK(std::ranges::any_of(loaded.error(), [](const auto& each) {
+    return each.line == 12 && each.message.ends_with("KiB in the catalogue, where one may have 250");
+  }));
+}
+
 TEST_CASE("a class says who makes its instances, how many, and what they take") {
   const auto program =
       load_class(", driver: process, command: forward, scale: {max: 3}, resources: {cpus: 0.25, memory_mib: 64}, "

@@ -146,6 +146,20 @@ TEST_CASE_METHOD(cluster_with_api, "a write that is to happen at most once") {
   }
 }
 
+TEST_CASE_METHOD(cluster_with_api, "a request that fails after a caller has left it is repeated for the others") {
+  const auto key = key_at("s2", table::user);
+  REQUIRE(op(store::put_op{table::user, key, "v"})->ok());
+  const store::get_op get{table::user, key};
+  delay_answers("s2", 300ms);
+  const auto replies = start_together({{{get}, 50ms}, {{get}, 5s}});
+  sim.advance(150ms);
+  REQUIRE((*replies[0] && !*replies[1]));
+  sim.network().disconnect("e1", "s2");
+  sim.advance(3s);
+  REQUIRE((*replies[1] && **replies[1]));
+  CHECK((**replies[1])->front().found->value == "v");
+}
+
 TEST_CASE_METHOD(cluster_with_api, "a caller with less time than a node's answer takes fails alone") {
   const auto key = key_at("s2", table::user);
   REQUIRE(op(store::put_op{table::user, key, "v"})->ok());
