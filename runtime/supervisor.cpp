@@ -28,7 +28,7 @@ caf::behavior supervisor::make_behavior() {
     children_.push_back({next_place_++, std::move(spec), {}, 0, {}});
   start_missing(0);
   return {
-      [this](start_child_atom, child_spec& spec) { return add_child(spec); },
+      [this](start_child_atom, child_spec& spec) { return start_child(spec); },
       [this](stop_child_atom, const std::string& name) { return stop_child(name); },
       [this](start_failed_atom, order place, const caf::error& reason) { after_failure(place, reason); },
       [this](kill_atom, const caf::actor_addr& who) {
@@ -46,6 +46,7 @@ void supervisor::on_exit() {
   for (auto& one : children_) {
     if (one.actor)
       send_exit(one.actor, caf::exit_reason::kill);
+    call_off_successor(one);
     if (one.stop_promise.pending())
       one.stop_promise.deliver(make_error(transport_errc::no_such_actor, actor_name() + " ended"));
   }
@@ -92,20 +93,36 @@ void supervisor::start_missing(order from) {
   }
 }
 
-caf::result<caf::actor> supervisor::add_child(child_spec& spec) {
+caf::response_promise supervisor::start_child(child_spec& spec) {
+  auto promise = make_response_promise();
+  const auto former = named(spec.name);
+  if (former != children_.end() && former->actor) {
+    call_off_successor(*former);
+    former->next = successor{std::move(spec), promise};
+    ask_to_end(former->actor);
+    return promise;
+  }
+  if (former != children_.end())
+    children_.erase(former);
+  add_child({std::move(spec), promise});
+  return promise;
+}
+
+void supervisor::add_child(successor wanted) {
+  child one{next_place_++, std::move(wanted.spec), {}, 0, {}};
   if (ending_)
-    return make_error(transport_errc::refused, actor_name() + " is ending");
-  for (const auto& one : children_)
-    if (one.spec.name == spec.name)
-      return make_error(transport_errc::refused, spec.name + " is there already");
-  child one{next_place_++, std::move(spec), {}, 0, {}};
+    return wanted.promise.deliver(make_error(transport_errc::refused, actor_name() + " is ending"));
   if (auto failure = start(one)) {
     note_error(describe(failure));
-    return failure;
+    return wanted.promise.deliver(std::move(failure));
   }
-  auto actor = one.actor;
+  wanted.promise.deliver(one.actor);
   children_.push_back(std::move(one));
-  return actor;
+}
+
+void supervisor::call_off_successor(child& of) {
+  if (auto next = std::exchange(of.next, std::nullopt))
+    next->promise.deliver(caf::actor{});
 }
 
 // -- ends
@@ -115,16 +132,23 @@ std::vector<supervisor::child>::iterator supervisor::at(order place) {
   return std::find_if(children_.begin(), children_.end(), [&](const child& one) { return one.place == place; });
 }
 
+std::vector<supervisor::child>::iterator supervisor::named(const std::string& name) {
+  return std::find_if(children_.begin(), children_.end(), [&](const child& one) { return one.spec.name == name; });
+}
+
 void supervisor::on_child_end(const caf::actor_addr& who, const caf::error& reason) {
   const auto found = std::find_if(children_.begin(), children_.end(),
                                   [&](const child& one) { return one.actor && one.actor.address() == who; });
   if (found == children_.end())
     return;
   found->actor = {};
-  if (found->stop_promise.pending()) {
-    auto promise = std::move(found->stop_promise);
+  if (found->stop_promise.pending() || found->next) {
+    auto gone = std::move(*found);
     children_.erase(found);
-    promise.deliver(caf::unit);
+    if (gone.stop_promise.pending())
+      gone.stop_promise.deliver(caf::unit);
+    if (gone.next)
+      add_child(std::move(*gone.next));
     if (stopping_)
       stop_next();
     return;
@@ -186,8 +210,9 @@ void supervisor::ask_to_end(const caf::actor& who) {
 
 caf::response_promise supervisor::stop_child(const std::string& name) {
   auto promise = make_response_promise();
-  const auto found =
-      std::find_if(children_.begin(), children_.end(), [&](const child& one) { return one.spec.name == name; });
+  const auto found = named(name);
+  if (found != children_.end())
+    call_off_successor(*found);
   if (found == children_.end() || found->stop_promise.pending())
     promise.deliver(make_error(transport_errc::no_such_actor, name));
   else if (!found->actor) {

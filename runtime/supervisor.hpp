@@ -8,7 +8,8 @@
 // failure for its own supervisor, and at the top for main().
 //
 // Messages:
-//   (start_child_atom, child_spec) → the new caf::actor; transport_errc::refused when the name is taken
+//   (start_child_atom, child_spec) → the new caf::actor, once a child of that name has ended; null when a later order
+//     about the name came before that
 //   (stop_child_atom, std::string name) → an empty message when it ended; transport_errc::no_such_actor
 //   an exit message: children are stopped in reverse order of their start, then the supervisor ends with that reason
 
@@ -85,6 +86,11 @@ private:
   /// Place in the order of starting; never reused.
   using order = std::uint64_t;
 
+  /// One that begins when the child of its name has ended, and who waits for it.
+  struct successor {
+    child_spec spec;
+    caf::response_promise promise;
+  };
   struct child {
     order place = 0;
     child_spec spec;
@@ -93,6 +99,7 @@ private:
     std::uint32_t restarts = 0;
     /// Somebody asked for its end and waits for it.
     caf::response_promise stop_promise;
+    std::optional<successor> next{};
   };
 
   /// Children are being stopped, last first, down to `from`; then `next` happens.
@@ -101,7 +108,10 @@ private:
     std::function<void()> next;
   };
 
-  caf::result<caf::actor> add_child(child_spec& spec);
+  caf::response_promise start_child(child_spec& spec);
+  void add_child(successor wanted);
+  /// Whoever waits for its successor hears that there is none.
+  static void call_off_successor(child& of);
   caf::response_promise stop_child(const std::string& name);
   caf::error start(child& one);
   void on_child_end(const caf::actor_addr& who, const caf::error& reason);
@@ -113,6 +123,7 @@ private:
   void shut_down(const caf::error& reason);
   [[nodiscard]] bool too_many_restarts();
   [[nodiscard]] std::vector<child>::iterator at(order place);
+  [[nodiscard]] std::vector<child>::iterator named(const std::string& name);
 
   const supervisor_options options_;
   std::vector<child_spec> initial_;

@@ -198,9 +198,6 @@ TEST_CASE("children come and go on request") {
   ask(start_child_atom_v, bird("web", log));
   REQUIRE(child);
   CHECK(f.names->find("web") == child);
-  ask(start_child_atom_v, bird("web", log));
-  REQUIRE(errors.size() == 1);
-  CHECK_THAT(errors[0], Catch::Contains("there already"));
   const auto stop = [&] {
     f.sim.system().spawn([&](caf::event_based_actor* self) {
       self->request(f.top, caf::infinite, stop_child_atom_v, std::string{"web"})
@@ -213,9 +210,33 @@ TEST_CASE("children come and go on request") {
   CHECK(*log == list{"start web", "end web"}); // not started again, though permanent
   CHECK_FALSE(f.names->find("web"));
   stop();
-  CHECK(errors.size() == 2);
+  CHECK(errors.size() == 1);
   ask(start_child_atom_v, bird("web", log));
-  CHECK(errors.size() == 2); // the name is free again
+  CHECK(errors.size() == 1); // the name is free again
+}
+
+TEST_CASE("a child takes the place of one of its name, and of orders that come together the last one counts") {
+  const auto log = make_log();
+  family f{{}, {bird("web", log)}};
+  log->clear();
+  const auto orders = GENERATE(as<std::string>{}, "+", "++", "+-", "-+", "+-+", "-+-");
+  INFO(orders);
+  std::size_t answers = 0;
+  f.sim.system().spawn([&](caf::event_based_actor* self) {
+    const auto count = [&](const caf::error&) { ++answers; };
+    for (const auto order : orders)
+      if (order == '+')
+        self->request(f.top, caf::infinite, start_child_atom_v, bird("web", log)).then([&](const caf::actor&) {
+          ++answers;
+        });
+      else
+        self->request(f.top, caf::infinite, stop_child_atom_v, std::string{"web"}).then([&] { ++answers; }, count);
+  });
+  f.sim.run();
+  f.sim.advance(1min);
+  CHECK(answers == orders.size());
+  CHECK(*log == (orders.back() == '+' ? list{"end web", "start web"} : list{"end web"}));
+  CHECK(static_cast<bool>(f.names->find("web")) == (orders.back() == '+'));
 }
 
 TEST_CASE("a supervisor that is asked to end stops its children first, in reverse order") {

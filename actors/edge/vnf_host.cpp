@@ -1,10 +1,10 @@
 #include "actors/edge/vnf_host.hpp"
 
-#include "actors/edge/replace_child.hpp"
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
 #include "base/log.hpp"
 #include "runtime/errors.hpp"
+#include "runtime/supervisor.hpp"
 #include "runtime/transport.hpp"
 
 #include <algorithm>
@@ -291,8 +291,9 @@ void vnf_host::watch_instance(const hosted_instance& entry) {
                 &counters = counters_](caf::local_actor& parent) {
     return parent.spawn<vnf_monitor>(settings, counters, driver, client, directory);
   };
-  replace_child(this, supervisor_, std::move(spec),
-                [this, name](const caf::error& error) { note_error(name + ": " + runtime::describe(error)); });
+  request(supervisor_, runtime::default_timeout, runtime::start_child_atom_v, std::move(spec))
+      .then([](const caf::actor&) {},
+            [this, name](const caf::error& error) { note_error(name + ": " + runtime::describe(error)); });
 }
 
 void vnf_host::stop_watching(const std::string& name) {
