@@ -65,7 +65,8 @@ def config(directory):
     program = directory / "nat.py"
     program.write_text(NAT)
     command = f"if test -e {directory}/slow; then sleep 2; fi; exec python3 {program}"
-    nat = f"  - {{name: nat, driver: process, rewrites: true, tenants: [7], command: {command}, transfer: {{export: echo, import: cat}}}}\n"
+    takes_state = f"cat; test ! -e {directory}/fickle || mkdir {directory}/once"
+    nat = f"  - {{name: nat, driver: process, rewrites: true, tenants: [7], command: {command}, transfer: {{export: echo, import: {takes_state}}}}}\n"
     file = directory / "rewriting.yaml"
     file.write_text(edited(CONFIG.read_text(), [
         ("  - name: tcp-optimiser\n", nat + "  - name: tcp-optimiser\n    tenants: [7]\n"),
@@ -98,6 +99,14 @@ def check_lasting_connections(report, directory):
         in_host("dc2", "kill", "-KILL", pid)
         eventually(lambda: (now := status_by_node()["dc2"]).get("ready") and now["pid"] != pid, "dc2 is back", 60)
 
+    def call_a_move_off():
+        (directory / "fickle").touch()
+        glocal("vnf", "move", "nat-2", "--to", "dc1", "--no-wait")
+        eventually(lambda: "on trial" in glocal("actors", "show", "edge/dc1/vnfs", "--node", "dc1").stdout, "dc1 has made nat-2", 60)
+        glocal("vnf", "drain", "nat-2", "--undo")
+        eventually(lambda: "vnf-nat-2.1" not in in_host("dc1", "ls", "/run/netns").stdout.split(), "dc1 has ended it", 60)
+        (directory / "fickle").unlink()
+
     def move():
         (directory / "slow").touch()  # for longer than it takes to be called dead
         glocal("vnf", "move", "nat-1", "--to", "dc2")
@@ -112,7 +121,8 @@ def check_lasting_connections(report, directory):
         answered()
         eventually(lambda: flows_of_nats() == len(glocal_json("flow", "ls")["flows"]), "the NATs have as many flows as the store")
         report.check(True, "the NATs say how many flows they have", flows_of_nats())
-        for what, step in ("their switch agents are killed", kill_agents), ("a NAT moves that is slow to begin", move), ("their edge is killed", kill_edge):
+        for what, step in (("their switch agents are killed", kill_agents), ("a move is called off", call_a_move_off),
+                           ("a NAT moves that is slow to begin", move), ("their edge is killed", kill_edge)):
             step()
             going = answered()
             report.check(all(going), f"connections through the NATs go on when {what}", f"{sum(going)} of {len(going)}")
