@@ -210,7 +210,7 @@ void vnf_host::enter(const model::vnf_instance& instance, const model::vnf_class
     entry.health.protocol = 0;
 }
 
-void vnf_host::open_arms(const std::string& name, started_vnf started, reply_promise promise) {
+void vnf_host::open_arms(const std::string& name, started_vnf started, const reply_promise& promise) {
   const auto offset = std::size_t{2} * started.number.value_or(0);
   auto& entry = hosted_[name];
   entry.in = std::move(started.in);

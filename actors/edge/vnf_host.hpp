@@ -109,7 +109,7 @@ private:
   void instantiate(const model::instantiate_request& wanted, reply_promise promise);
   void enter(const model::vnf_instance& instance, const model::vnf_class& vnf_class);
   /// @param promise not pending where nobody has asked.
-  void open_arms(const std::string& name, started_vnf started, reply_promise promise);
+  void open_arms(const std::string& name, started_vnf started, const reply_promise& promise);
   /// @param serves false: paths go on leading to where its row says.
   void tell_agent(const std::string& name, bool serves, reply_promise promise);
   /// Tells a new switch agent of the arms the switch already has, until it has heard.
