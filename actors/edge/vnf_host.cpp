@@ -463,6 +463,14 @@ dataplane::port_id vnf_host::free_port(std::size_t offset) const {
   return dataplane::no_port;
 }
 
+void vnf_host::on_exit() {
+  const model::lifecycle_reply gone{std::nullopt, "its host has ended"};
+  for (auto& [name, its] : std::exchange(warming_, {}))
+    tell(its.promise, gone);
+  for (auto& [name, its] : std::exchange(leaving_, {}))
+    tell(its.promise, gone);
+}
+
 runtime::state_entries vnf_host::state_summary() const {
   runtime::state_entries out;
   for (const auto& [name, entry] : hosted_)

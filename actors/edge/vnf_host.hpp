@@ -86,6 +86,8 @@ public:
 
   caf::behavior make_behavior() override;
   [[nodiscard]] runtime::state_entries state_summary() const override;
+  /// Answers those who wait: their promises would keep the actor for ever.
+  void on_exit() override;
 
 private:
   using reply_promise = caf::typed_response_promise<runtime::wire_message>;
