@@ -64,6 +64,7 @@ def config(directory):
     """Figure 3 of tenant 7, with two NATs in the middle, one beside each of its neighbours."""
     program = directory / "nat.py"
     program.write_text(NAT)
+    # The pause is the fault that is tried; nobody waits by it.
     command = f"if test -e {directory}/slow; then sleep 2; fi; exec python3 {program}"
     takes_state = f"cat; test ! -e {directory}/fickle || mkdir {directory}/once"
     nat = f"  - {{name: nat, driver: process, rewrites: true, tenants: [7], command: {command}, transfer: {{export: echo, import: {takes_state}}}}}\n"
