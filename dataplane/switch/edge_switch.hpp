@@ -272,6 +272,7 @@ private:
   void plan(std::uint32_t tenant, const five_tuple& forward, const path_program& path, flow_plan& out) const noexcept;
   [[nodiscard]] std::uint32_t install(const install_flow& order, std::uint32_t path_slot, const flow_plan& planned,
                                       displaced_holds& displaced, std::uint32_t asked = none) noexcept;
+  [[nodiscard]] bool gives_way(std::uint32_t index, const install_flow& order) noexcept;
   void tell_not_begun(const install_flow& order) noexcept;
   void tell_of_roamed_flow(std::uint32_t index) noexcept;
   [[nodiscard]] bool program(std::uint32_t index, const flow_plan& planned, displaced_holds& displaced,

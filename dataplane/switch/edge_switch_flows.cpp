@@ -95,8 +95,7 @@ std::uint32_t edge_switch::install(const install_flow& order, std::uint32_t path
   auto& identity = flows_.about(index);
   const bool is_there = flow.what == flow::kind::on_path && flow.path_slot == path_slot &&
                         identity.path == order.path && identity.forward == order.forward;
-  // At the edge that decided, only the agent's word moves a flow; a packet that says otherwise is late.
-  if (!is_there && identity.owner && !order.owner)
+  if (!is_there && identity.owner && !order.owner && !gives_way(index, order)) [[unlikely]]
     return index;
   const bool is_taken_over = order.owner && !identity.owner;
   identity.owner = identity.owner || order.owner;
@@ -139,6 +138,17 @@ std::uint32_t edge_switch::install(const install_flow& order, std::uint32_t path
   return index;
 }
 
+/// Whether an owned flow ends for another edge's decision of its tuple. A packet that comes on another path is late,
+/// unless the flow's host has left: then its close was not seen here. An order with a hold says what the store has.
+bool edge_switch::gives_way(std::uint32_t index, const install_flow& order) noexcept {
+  const auto& identity = flows_.about(index);
+  if ((order.hold == no_hold && !is_away(routes_of(identity.tenant, identity.forward))) ||
+      !tell_of_end(index, removal::commanded))
+    return false;
+  flows_.disown(index);
+  return true;
+}
+
 /// Its row is in the store, and would stay there.
 void edge_switch::tell_not_begun(const install_flow& order) noexcept {
   if (order.owner && flows_.find_connection(order.tenant, order.forward) == none && !border_.emit(never_begun(order)))
@@ -164,9 +174,8 @@ bool edge_switch::program(std::uint32_t index, const flow_plan& planned, displac
   flow.path_generation = slot.generation;
   const auto former_ends = flow.ends;
   set_routes(flow, planned.routes);
-  if (stay_of(planned.routes) != 0 && flow.ends != former_ends && !(is_entered && flows_.about(index).owner))
-      [[unlikely]]
-    tell_of_roamed_flow(index);
+  const bool has_roamed_here =
+      stay_of(planned.routes) != 0 && flow.ends != former_ends && !(is_entered && flows_.about(index).owner);
   const auto wanted = planned.program->entries();
   flows_.count_here(index, wanted.empty() ? flow::no_account : slot.account);
   if (is_entered && std::ranges::find(wanted, flow_entry{*is_entered, {}}) == wanted.end()) {
@@ -187,6 +196,9 @@ bool edge_switch::program(std::uint32_t index, const flow_plan& planned, displac
     if (!flows_.add_entry(index, where, step, planned.keys[i], port_of(wanted[i], slot.program)))
       return false;
   }
+  // Not of one that found no room: the agent's answer would begin it again, without an end.
+  if (has_roamed_here) [[unlikely]]
+    tell_of_roamed_flow(index);
   return true;
 }
 

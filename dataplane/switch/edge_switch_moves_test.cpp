@@ -179,3 +179,37 @@ TEST_CASE("a flow that has roamed here while there was no room to tell is told a
     CHECK((told == ports) == (round == 1));
   }
 }
+
+TEST_CASE("a flow that has roamed here and finds no room is not told of, or the agent would order it again and again") {
+  auto few_entries = bench::small();
+  few_entries.flows = 16;
+  few_entries.entries_per_flow = 2;
+  edge it{few_entries};
+  it.order(set_path{here()});
+  it.order(with_visitor(1));
+  std::size_t refused = 0;
+  for (std::uint16_t port = 1; port <= 16; ++port) {
+    it.order(install_flow{.forward = parsed(request(port).build()).tuple, .path = path, .owner = true});
+    const auto told = it.events();
+    REQUIRE(told.size() == 1);
+    refused += std::holds_alternative<flow_removed>(told[0]) ? 1 : 0;
+  }
+  CHECK((refused > 0 && refused < 16));
+}
+
+TEST_CASE("a flow whose host has left gives way to the next one of its tuple, which another edge has decided") {
+  edge it;
+  it.receive(host, request().build());
+  decide(it, it.packet_ins().at(0), here());
+  const path_program next{path + 2, {local_hop(in_arm, out_arm), remote_hop(another_edge)}};
+  it.order(set_path{next});
+  const bool has_left = GENERATE(false, true);
+  if (has_left)
+    it.order(set_mappings{eid_table::make({remote_route("0.0.0.0/0", "192.0.2.1")}).value()});
+  it.receive(under, from_overlay(request().build(), at_step(next.id, 255)));
+  (void)it.sent();
+  it.receive(out_arm, request().build());
+  CHECK(it.sent_flows() ==
+        flows{std::to_string(under) + " " + std::to_string(has_left ? next.id : path) + "/254 51514>80"});
+  CHECK(it.events().size() == (has_left ? 1 : 0));
+}
