@@ -95,7 +95,8 @@ std::vector<runtime::child_spec> edge_children(edge_surroundings in) {
     for (const auto& attachment : here->self.attachments)
       for (const auto& prefix : attachment.prefixes)
         settings.mappings.push_back({attachment.tenant, prefix, here->self.name, here->self.underlay->rloc.address});
-    return parent.spawn<actors::edge_controller>(settings, std::move(supervisor), here->client(), here->directory);
+    return parent.spawn<actors::edge_controller>(settings, std::move(supervisor), here->uncached_client(),
+                                                 here->directory);
   });
   add(actors::edge_names::path_keeper(name), [here](caf::local_actor& parent, const caf::actor&) {
     const actors::path_keeper_settings settings{here->self.name, hash_text(here->self.name, here->lease),

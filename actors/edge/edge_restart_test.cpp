@@ -220,3 +220,13 @@ TEST_CASE("an agent whose switch takes no orders keeps only so many, and the nex
   CHECK(w.e1.directory->find(edge_names::switch_agent("e1")) != agent);
   CHECK_FALSE(w.fast_path.all<dataplane::set_classifier>().empty());
 }
+
+TEST_CASE("the switch is asked again for flows that it told of before their path was known") {
+  world w;
+  w.publish_service();
+  w.tell(dataplane::flow_listed{0, parse_five_tuple(connection).value(), 0x500});
+  w.put(store::table::paths, model::keys::path(0x502), model::encode(model::service_path{0x502, "web", {"fw-1"}}));
+  CHECK(w.fast_path.all<dataplane::list_flows>().empty());
+  w.put(store::table::paths, model::keys::path(0x500), model::encode(model::service_path{0x500, "web", {"fw-1"}}));
+  CHECK(w.fast_path.all<dataplane::list_flows>().size() == 1);
+}

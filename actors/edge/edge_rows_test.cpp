@@ -30,6 +30,13 @@ struct world_with_flow : world {
     simulation.network().set_faults({});
   }
 
+  /// The store has the flow's initiator as a visitor there.
+  void roam_to(const std::string& edge) {
+    const auto eid = ip_prefix::make(end.forward.source, 32);
+    put(store::table::mappings, model::keys::mapping(0, eid),
+        model::encode(model::eid_mapping{0, eid, edge, edge == "e1" ? rloc_of_e1 : rloc_of_dc, std::nullopt, "cafe"}));
+  }
+
   dataplane::flow_removed end{.cookie = 1};
 };
 
@@ -86,6 +93,14 @@ TEST_CASE("a flow that begins again has its row") {
   CHECK(w.published(first));
 }
 
+TEST_CASE("a flow that the switch tells of right behind the end of the former one has its row") {
+  world_with_flow w;
+  w.fast_path.events.push_back(w.end);
+  w.tell(dataplane::flow_listed{0, w.end.forward, w.end.path});
+  w.pass(4s);
+  CHECK(w.published(first));
+}
+
 TEST_CASE("the end of a flow leaves another edge's row alone") {
   world_with_flow w;
   w.end.forward = parse_five_tuple(second).value();
@@ -110,6 +125,7 @@ TEST_CASE("the row of a flow follows its initiator, and keeps its path") {
           model::encode(model::service_path{theirs.path, "web", {"fw-1"}}));
   }
   w.put(store::table::flows, key, model::encode(theirs));
+  w.roam_to("e1");
   w.fast_path.orders.clear();
   w.tell(dataplane::flow_listed{0, w.end.forward, w.end.path, dataplane::roamed::here});
   w.pass(1s);
@@ -134,6 +150,7 @@ TEST_CASE("the row of a flow that follows its initiator stays its service's") {
   w.put(store::table::paths, model::keys::path(theirs.path),
         model::encode(model::service_path{theirs.path, "other", {"fw-1"}}));
   w.put(store::table::flows, key, model::encode(theirs));
+  w.roam_to("e1");
   w.pass(1s);
   w.tell(dataplane::flow_listed{0, w.end.forward, w.end.path, dataplane::roamed::here});
   w.pass(1s);
@@ -153,6 +170,11 @@ TEST_CASE("the edge that an initiator has left leaves the row to the next") {
   w.tell(dataplane::flow_listed{0, w.end.forward, w.end.path, dataplane::roamed::here});
   const model::flow_record theirs{"web", "e2", w.end.path, w.end.forward, 0};
   w.put(store::table::flows, model::keys::flow(0, w.end.forward), model::encode(theirs));
+  w.roam_to("e2");
+  SECTION("when its switch has not heard of that yet") {
+    w.tell(dataplane::flow_listed{0, w.end.forward, w.end.path, dataplane::roamed::here});
+    w.pass(1s);
+  }
   SECTION("when it publishes all again") {
     caf::anon_send(w.e1.directory->find(edge_names::service_module("e1", "web")), lease_regained{});
     w.pass(1s);
@@ -161,6 +183,57 @@ TEST_CASE("the edge that an initiator has left leaves the row to the next") {
     w.tell(w.end);
   }
   CHECK(w.published(first) == theirs);
+}
+
+TEST_CASE("the edge where an initiator is takes the row back from one that was quicker to publish it again") {
+  world_with_flow w;
+  w.roam_to("e1");
+  w.put(store::table::flows, model::keys::flow(0, w.end.forward),
+        model::encode(model::flow_record{"web", "e2", w.end.path, w.end.forward, 0}));
+  caf::anon_send(w.e1.directory->find(edge_names::service_module("e1", "web")), lease_regained{});
+  w.pass(1s);
+  CHECK(w.published(first).value().initiator == "e1");
+}
+
+TEST_CASE("a row of the edge's former process hangs on this one's lease, also when the flow has to move to its path") {
+  world_with_flow w;
+  const auto key = model::keys::flow(0, w.end.forward);
+  const model::flow_record former{"web", "e1", w.end.path + 2, w.end.forward, 0};
+  w.put(store::table::paths, model::keys::path(former.path),
+        model::encode(model::service_path{former.path, "web", {"fw-1"}}));
+  w.put(store::table::flows, key, model::encode(former));
+  caf::anon_send(w.e1.directory->find(edge_names::service_module("e1", "web")), lease_regained{});
+  w.pass(1s);
+  CHECK(w.published(first) == former);
+  CHECK(w.execute(store::get_op{store::table::flows, key}).found->lease == w.lease);
+}
+
+TEST_CASE("a flow that meets the row of an earlier one has its own when that was being erased") {
+  world_with_flow w;
+  const auto tuple = parse_five_tuple(second).value();
+  const auto key = model::keys::flow(0, tuple);
+  // On another path, or the write would take the row for its own.
+  const model::flow_record earlier{"web", "e1", w.end.path + 2, tuple, 0};
+  w.put(store::table::paths, model::keys::path(earlier.path),
+        model::encode(model::service_path{earlier.path, "web", {"fw-1"}}));
+  REQUIRE(w.execute(store::put_op{store::table::flows, key, model::encode(earlier), w.lease}).ok());
+  w.raise(second);
+  REQUIRE(w.execute(store::erase_op{store::table::flows, key}).ok());
+  w.pass(1s);
+  CHECK(w.published(second) == earlier);
+}
+
+TEST_CASE("a provisional service that had no path while it was cut off has flows again when the store is back") {
+  world w;
+  w.web.affinity = model::affinity::provisional;
+  w.publish_service();
+  w.simulation.network().partition({{"e1"}, {"s1"}});
+  w.raise(first);
+  w.pass(3s);
+  w.simulation.network().heal();
+  w.pass(3s);
+  w.raise(second);
+  CHECK(w.published(second));
 }
 
 TEST_CASE("a flow whose host has left is disowned when its row is this edge's no more") {
@@ -280,6 +353,20 @@ TEST_CASE("a module erases the rows that the one before it has left, and none of
   CHECK(row().value().version == before);
 }
 
+TEST_CASE("a module takes over a flow of the one before it that is still waiting for its path") {
+  world_with_flow w;
+  // Of this edge, and not running yet.
+  w.put(store::table::instances, "fw-2", model::encode(model::vnf_instance{"fw-2", "firewall", "e1", rloc_of_e1}));
+  w.put(store::table::digests, "firewall",
+        model::encode(model::class_digest{"firewall", {{"fw-2", "e1", rloc_of_e1, 0, 0}}}));
+  w.pass(1s);
+  w.raise(second);
+  REQUIRE(w.fast_path.all<dataplane::install_flow>().size() == 1);
+  caf::anon_send_exit(w.e1.directory->find(edge_names::service_module("e1", "web")), caf::exit_reason::kill);
+  w.pass(20s);
+  CHECK(w.published(second));
+}
+
 TEST_CASE("a write that was given up and arrives after its erasure leaves no row") {
   world_with_flow w;
   w.mute("e1", [&] { w.raise(second); });
@@ -289,6 +376,16 @@ TEST_CASE("a write that was given up and arrives after its erasure leaves no row
         model::encode(model::flow_record{"web", "e1", w.end.path, tuple, 0}));
   w.pass(10s);
   CHECK_FALSE(w.published(second));
+}
+
+TEST_CASE("a write that was given up does not take the row of another service's flow along") {
+  world_with_flow w;
+  w.mute("e1", [&] { w.raise(second); });
+  w.pass(4s);
+  const model::flow_record others{"other", "e1", w.end.path + 2, parse_five_tuple(second).value(), 0};
+  w.put(store::table::flows, model::keys::flow(0, others.forward), model::encode(others));
+  w.pass(10s);
+  CHECK(w.published(second) == others);
 }
 
 TEST_CASE("flows that have waited for their path are published, though their rows are more than a batch may have") {

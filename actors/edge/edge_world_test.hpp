@@ -114,6 +114,7 @@ public:
     out.in.device = out.out.device = instance.name;
     return out;
   }
+  std::vector<surviving_vnf> take_survivors() override { return std::exchange(survivors, {}); }
   expected<void, std::string> stop(const std::string& instance) override {
     running.erase(instance);
     return {};
@@ -133,6 +134,7 @@ public:
 
   std::set<std::string> running, broken, dead;
   std::map<std::string, std::string> states;
+  std::vector<surviving_vnf> survivors;
   bool takes_state = true;
 };
 

@@ -21,6 +21,8 @@ public:
     std::function<bool(const connection_key&)> is_in_use = [](const connection_key&) { return false; };
     /// Of one that is in use: its row may be gone.
     std::function<void(const connection_key&)> publish_again;
+    /// Rows of another service are left alone: its module may have decided the tuple since. Empty: any.
+    std::string service{};
   };
 
   flow_eraser(caf::event_based_actor& self, actor_store& store, std::string edge, keeper of_flows);

@@ -35,8 +35,6 @@ struct remembered_flow {
   store::revision version = 0;
   /// It is to be published, or on its way to the store.
   bool awaits_publication = false;
-  /// Its initiator has roamed here: the row is to become this edge's, whoever has it.
-  bool is_claimed = false;
 };
 static_assert(sizeof(remembered_flow) == 64);
 

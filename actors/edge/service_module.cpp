@@ -198,10 +198,9 @@ void service_module::decide(const packet_in_batch& batch) {
     if (packet.trace != 0)
       note_choice(packet, *chain, why);
     proposed_flow flow{packet, hashes_[i], std::move(*chain)};
-    if (is_cut_off_ && decides_alone()) {
-      decide_provisionally(flow, answers);
+    // One that has no path to take waits for the store: else nothing might ever ask it again.
+    if (is_cut_off_ && decide_provisionally(flow, answers))
       continue;
-    }
     if (const auto path = take_path(flow.chain)) { // until the answer says whether it does
       flow.path = path->id;
       flow.taken = path->taken;
@@ -311,8 +310,8 @@ void service_module::path_failed(const std::vector<std::string>& chain) {
 
 /// The store does not say what becomes of the flow.
 void service_module::go_on_without_store(const proposed_flow& flow, program_flows& answers) {
-  if (decides_alone())
-    return decide_provisionally(flow, answers);
+  if (decides_alone() && decide_provisionally(flow, answers))
+    return;
   ++tally_.store_failures;
   chooser_.forget(flow.chain);
   answers.refusals.push_back(refusal(flow.packet, drop_reason::store_unavailable));
@@ -414,9 +413,10 @@ void service_module::adopt(const proposed_flow& flow, const store::op_result& re
   if (winner->initiator == settings_.edge && !passes_on(*winner, dataplane::roamed::no)) {
     // Our own earlier write whose answer was lost, or what this module decided before a restart.
     ++tally_.decided;
-    if (auto* known = remember(*winner, result.found->version);
-        known != nullptr && result.found->lease != settings_.lease)
-      await_publication(*known); // or it would go with the lease of the edge's former process
+    // The row may hang on the lease of the edge's former process. Or it is of an earlier flow of this tuple, and the
+    // answer to its erasure has overtaken this one.
+    if (auto* known = remember(*winner, result.found->version))
+      await_publication(*known);
   } else {
     ++tally_.adopted;
     chooser_.forget(flow.chain);
@@ -487,7 +487,7 @@ remembered_flow* service_module::remember(const remembered_flow& flow, std::uint
 
 flow_eraser::keeper service_module::keeper_of_flows() {
   return {[this](const connection_key& of) { return flows_.find(of) != nullptr; },
-          [this](const connection_key& of) { await_publication(*flows_.find(of)); }};
+          [this](const connection_key& of) { await_publication(*flows_.find(of)); }, settings_.service.name};
 }
 
 void service_module::forget(const flows_ended& ended) {

@@ -67,6 +67,7 @@ struct service_module_settings {
 
 class service_module : public runtime::observed_actor {
 public:
+  /// @param store_client has no cache in front of it.
   service_module(caf::actor_config& config, service_module_settings settings, caf::actor store_client,
                  std::shared_ptr<runtime::directory> directory);
 
@@ -157,7 +158,7 @@ private:
 
   // service_module_provisional.cpp: flows that are programmed and not published.
   [[nodiscard]] bool decides_alone() const noexcept;
-  void decide_provisionally(const proposed_flow& flow, program_flows& answers);
+  [[nodiscard]] bool decide_provisionally(const proposed_flow& flow, program_flows& answers);
   void publish_again();
   void ask_for_flows();
   void take_over(const flows_listed& listed);
@@ -167,7 +168,10 @@ private:
   void await_publication(remembered_flow& flow);
   void publish_later();
   void publish_waiting();
+  void keep_to(const connection_key& of, const model::flow_record& winner, const store::op_result& met);
+  void try_again(const connection_key& of);
   void settle(const connection_key& of, const expected<store::op_result, store::store_error>& result);
+  void ask_where_host_is(const model::flow_record& theirs, store::revision version);
   void claim(model::flow_record record, store::revision version);
   void yield(const connection_key& of, const model::flow_record& winner, store::revision version,
              dataplane::roamed host = dataplane::roamed::no);

@@ -8,7 +8,6 @@
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
 #include "base/log.hpp"
-#include "dataplane/wire/drop_reason.hpp"
 #include "runtime/atoms.hpp"
 
 #include <utility>
@@ -29,6 +28,15 @@ constexpr std::size_t least_list = 5000;
 /// Between two parts of the left rows, for new flows.
 constexpr std::chrono::milliseconds left_rows_pause{10};
 
+/// Of the first of these rows of table mappings that is a visitor's; empty when none is.
+std::string edge_of_visitor(const std::vector<store::op_result>& rows) {
+  for (const auto& row : rows)
+    if (const auto mapping = row.found ? model::decode<model::eid_mapping>(row.found->value) : std::nullopt;
+        mapping && !mapping->attachment.empty())
+      return mapping->node;
+  return {};
+}
+
 } // namespace
 
 bool service_module::decides_alone() const noexcept {
@@ -37,29 +45,28 @@ bool service_module::decides_alone() const noexcept {
 
 /// Programs the flow now and publishes it when the store is back. Other edges resolve paths in the store, so only a
 /// path that was published is of use: where the chosen chain has none, another of the service's is taken.
-void service_module::decide_provisionally(const proposed_flow& flow, program_flows& answers) {
+/// False when there is none, or no room for the flow.
+bool service_module::decide_provisionally(const proposed_flow& flow, program_flows& answers) {
   if (!std::exchange(is_cut_off_, true)) {
     spdlog::warn("the store does not answer: service {} decides provisionally", settings_.service.name);
     last_failure_ = clock().now();
   }
   const bool has_path = paths_.contains(flow.chain);
-  if (!has_path)
-    chooser_.forget(flow.chain);
   const auto* chain = has_path ? &flow.chain.instances() : nearest_chain(published_chains(), flow.chain, flow.packet);
   const auto path = chain == nullptr ? model::path_id{0} : paths_.choose(*chain)->id;
   const model::flow_record record{settings_.service.name, settings_.edge, path, flow.packet.tuple, flow.packet.tenant};
   auto* remembered = chain == nullptr ? nullptr : remember(record, 0);
-  if (remembered == nullptr) {
-    ++tally_.store_failures;
-    answers.refusals.push_back(refusal(flow.packet, dataplane::drop_reason::store_unavailable));
-    return;
-  }
+  if (remembered == nullptr)
+    return false;
+  if (!has_path)
+    chooser_.forget(flow.chain);
   ++tally_.provisional;
   if (flow.packet.trace != 0)
     note(flow.packet, "provisional", {{"path", model::keys::path(path)}});
   answers.paths.push_back({path, settings_.service.name, *chain});
   answers.installs.push_back(installation(record, flow.packet.hold));
   await_publication(*remembered);
+  return true;
 }
 
 /// The edge's lease ran out and took all its flows from the store.
@@ -97,7 +104,6 @@ void service_module::take_over(const flows_listed& listed) {
       continue;
     if (has_roamed_here) // the switch is to tell its end
       answers.installs.emplace_back(installation(taken->of, taken->path, true, dataplane::no_hold)).is_resumed = true;
-    taken->is_claimed = has_roamed_here;
     taken->awaits_publication = true;
     unpublished_.push_back(taken->of);
   }
@@ -214,15 +220,8 @@ void service_module::settle(const connection_key& of, const expected<store::op_r
       eraser_.add_unanswered(of);
     eraser_.flush();
   }
-  if (!is_answered) {
-    // Also no_such_lease: the controller is granting it again.
-    if (known != nullptr) {
-      known->awaits_publication = true;
-      unpublished_.push_back(of);
-    }
-    last_failure_ = clock().now();
-    return publish_later();
-  }
+  if (!is_answered) // also no_such_lease: the controller is granting it again
+    return try_again(of);
   // For as long as a failure takes to be noticed, and another attempt to be made, there was none.
   if (is_cut_off_ && clock().now() - last_failure_ > settings_.decision_deadline + publish_again_after) {
     is_cut_off_ = false;
@@ -231,20 +230,59 @@ void service_module::settle(const connection_key& of, const expected<store::op_r
   if (known != nullptr) {
     known->awaits_publication = false;
     const auto winner = model::decode<model::flow_record>(result->found->value);
-    const bool is_claimed = std::exchange(known->is_claimed, false);
     if (!winner)
       note_error("a flow's record can't be read");
-    else if (is_claimed && winner->initiator != settings_.edge && winner->forward == of.tuple)
-      claim(*winner, result->found->version);
-    else if (winner->initiator != settings_.edge || winner->path != known->path)
-      yield(of, *winner, result->found->version);
-    else if (!result->ok() && result->found->lease != settings_.lease) // a former process's; the decision stays
-      publish_remembered(*known, result->found->version);
+    else if (winner->initiator != settings_.edge && winner->forward == of.tuple)
+      ask_where_host_is(*winner, result->found->version);
     else
-      known->version = result->found->version;
+      keep_to(of, *winner, *result);
   }
   if (!publishes_later_)
     publish_waiting();
+}
+
+/// The decision that the row has stays. If the row is a former process's, it would go with that one's lease.
+void service_module::keep_to(const connection_key& of, const model::flow_record& winner, const store::op_result& met) {
+  if (winner.initiator != settings_.edge || winner.path != flows_.find(of)->path)
+    yield(of, winner, met.found->version);
+  auto* own = flows_.find(of);
+  if (own == nullptr)
+    return;
+  own->version = met.found->version;
+  if (!met.ok() && met.found->lease != settings_.lease)
+    publish_remembered(*own, own->version);
+}
+
+void service_module::try_again(const connection_key& of) {
+  if (auto* known = flows_.find(of)) {
+    known->awaits_publication = true;
+    unpublished_.push_back(of);
+  }
+  last_failure_ = clock().now();
+  publish_later();
+}
+
+/// Two edges have the flow, and its row is that of the one where its host is. Only the store can say: what the switch
+/// knows may be old, and nobody would tell the other edge that it has lost the row. It is asked after the row was read,
+/// so a host that moves on meanwhile takes the row along, or makes this edge's claim fail.
+void service_module::ask_where_host_is(const model::flow_record& theirs, store::revision version) {
+  const connection_key of{theirs.tenant, theirs.forward};
+  flows_.find(of)->awaits_publication = true;
+  store::batch operations;
+  // The responder counts where the initiator is a site's, and so no visitor.
+  for (const auto& host : {of.tuple.source, of.tuple.destination})
+    operations.push_back(
+        store::get_op{store::table::mappings, model::keys::mapping(of.tenant, ip_prefix::make(host, host.bits()))});
+  ++publishing_;
+  store_.execute(std::move(operations), [this, of, theirs, version](const store::batch_reply& results) {
+    --publishing_;
+    if (!results)
+      return try_again(of);
+    if (const auto* known = flows_.find(of); known != nullptr && known->awaits_publication)
+      edge_of_visitor(*results) == settings_.edge ? claim(theirs, version) : yield(of, theirs, version);
+    if (!publishes_later_)
+      publish_waiting();
+  });
 }
 
 /// The decision stays, and the row becomes this edge's. The one that had it finds another version when it would erase.
@@ -256,7 +294,7 @@ void service_module::claim(model::flow_record record, store::revision version) {
   if (flows_.find(of) == nullptr) // another service's
     return;
   auto& claimed = *remember(record, version); // there is room: it takes the place of its former self
-  claimed.is_claimed = claimed.awaits_publication = true;
+  claimed.awaits_publication = true;
   publish_remembered(claimed, version);
 }
 

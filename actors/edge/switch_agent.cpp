@@ -8,6 +8,7 @@
 #include "dataplane/wire/drop_reason.hpp"
 #include "runtime/atoms.hpp"
 #include "runtime/drain_ring.hpp"
+#include "runtime/errors.hpp"
 
 #include <algorithm>
 #include <bitset>
@@ -160,6 +161,24 @@ void switch_agent::handle(std::span<const event> events) {
   std::map<std::uint64_t, flows_ended> ended;
   std::map<std::uint64_t, flows_listed> listed;
   std::vector<packet_in> to_look_up;
+  const auto hand_over = [&](auto& batches) {
+    for (auto& [cookie, batch] : batches) {
+      const auto* binding = binding_of(cookie);
+      const auto module = binding == nullptr
+                              ? caf::actor{}
+                              : directory_->find(edge_names::service_module(settings_.node, binding->service.name));
+      if (module) {
+        send(module, std::move(batch));
+        continue;
+      }
+      // The service has gone or its module is being restarted: the switch's hold_timeout answers for it.
+      tally_.unclaimed += batch.items.size();
+      if constexpr (std::is_same_v<decltype(batch), flows_ended>)
+        for (const auto& flow : batch.items)
+          eraser_.add({flow.tenant, flow.forward}, 0);
+    }
+    batches.clear();
+  };
   for (const auto& event : events) {
     if (const auto* removed = std::get_if<flow_removed>(&event)) {
       // A service has another cookie once it was changed, or the edge started again.
@@ -172,8 +191,14 @@ void switch_agent::handle(std::span<const event> events) {
       continue;
     }
     if (const auto* flow = std::get_if<flow_listed>(&event)) {
+      if (!ended.empty()) { // it may be the next flow of a tuple among those
+        hand_over(listed);
+        hand_over(ended);
+      }
       if (const auto* binding = binding_on(flow->path))
         listed[binding->cookie].items.push_back(*flow);
+      else if (!paths_.contains(flow->path))
+        unclaimed_paths_.insert(flow->path);
       continue;
     }
     if (const auto* host = std::get_if<host_appeared>(&event)) {
@@ -205,23 +230,6 @@ void switch_agent::handle(std::span<const event> events) {
     case packet_in_reason::eid_miss: find(packet); break;
     }
   }
-  const auto hand_over = [&](auto& batches) {
-    for (auto& [cookie, batch] : batches) {
-      const auto* binding = binding_of(cookie);
-      const auto module = binding == nullptr
-                              ? caf::actor{}
-                              : directory_->find(edge_names::service_module(settings_.node, binding->service.name));
-      if (module) {
-        send(module, std::move(batch));
-        continue;
-      }
-      // The service has gone or its module is being restarted: the switch's hold_timeout answers for it.
-      tally_.unclaimed += batch.items.size();
-      if constexpr (std::is_same_v<decltype(batch), flows_ended>)
-        for (const auto& flow : batch.items)
-          eraser_.add({flow.tenant, flow.forward}, 0);
-    }
-  };
   // In the order of a flow's life: the next packet of one that has ended is often among the same events.
   hand_over(listed);
   hand_over(ended);
@@ -237,8 +245,15 @@ void switch_agent::tell_not_begun(const install_flow& order) {
 
 /// Whose a flow is, its path says.
 void switch_agent::ask_for_flows() {
-  if (paths_live_ && !bindings_.empty() && std::exchange(wants_flows_, false))
-    submit(list_flows{});
+  if (!paths_live_ || bindings_.empty() || !std::exchange(wants_flows_, false))
+    return;
+  submit(list_flows{});
+  std::vector<event> not_there_yet; // the switch will have them when their paths are resolved
+  for (const auto& [id, wait] : awaited_)
+    for (const auto& order : wait.installs)
+      if (order.owner)
+        not_there_yet.emplace_back(flow_listed{order.tenant, order.forward, order.path});
+  handle(not_there_yet);
 }
 
 void switch_agent::look_up_flows(std::vector<packet_in> packets) {
@@ -301,10 +316,11 @@ void switch_agent::refuse_unknown(const packet_in& packet, drop_reason why) {
 void switch_agent::watch_global_state() {
   (void)store_.watch(store::table::paths, "", [this](const watch_event& event) {
     paths_live_ |= event.what == watch_event::kind::live;
-    ask_for_flows();
     const auto id = model::keys::parse_path(event.entry.key);
     if (id && follow(paths_, *id, event))
       follow_path(*id);
+    wants_flows_ |= id && unclaimed_paths_.erase(*id) > 0;
+    ask_for_flows();
   });
   (void)store_.watch(store::table::instances, "", [this](const watch_event& event) {
     if (!follow(instances_, event.entry.key, event))
@@ -380,8 +396,12 @@ caf::result<void> switch_agent::open(const open_instance& instance) {
       const auto* removal = std::get_if<remove_port>(&order);
       return removal != nullptr && removal->id == port.id;
     };
-    if (std::ranges::any_of(waiting_, removes_it) || !southbound_.submit(add_port{port}))
-      return caf::make_error(caf::sec::runtime_error, "port " + port.name + " (" + port.device + ") can't be opened");
+    const auto opened =
+        std::ranges::any_of(waiting_, removes_it) ? unexpected{submit_error::busy} : southbound_.submit(add_port{port});
+    if (!opened)
+      return make_error(opened.error() == submit_error::busy ? runtime::transport_errc::overloaded
+                                                             : runtime::transport_errc::refused,
+                        "port " + port.name + " (" + port.device + ") can't be opened");
     ++tally_.commands;
     names_.ports[port.id] = port.name;
   }

@@ -216,6 +216,8 @@ private:
   bool is_sending_off_ = false;
   /// A module has asked for its flows, and the switch is yet to be.
   bool wants_flows_ = false;
+  /// Those that the switch has told of flows on, while the watch had not told whose they are: it may begin behind.
+  std::set<model::path_id> unclaimed_paths_;
 
   /// Running instances of this node.
   std::map<std::string, arm_ports> local_;

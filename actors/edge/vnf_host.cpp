@@ -227,7 +227,7 @@ void vnf_host::tell_agent(const std::string& name, bool serves, reply_promise pr
   const auto& entry = hosted_.at(name);
   const auto agent = directory_->find(edge_names::switch_agent(settings_.node));
   if (!agent)
-    return fail(name, "the switch agent is not running", promise);
+    return not_opened(name, make_error(runtime::transport_errc::no_such_actor, "the switch agent"), promise);
   const auto generation = serves ? entry.instance.generation : 0;
   request(agent, open_timeout, open_instance{name, entry.in, entry.out, generation, entry.rewrites})
       .then(
@@ -242,7 +242,18 @@ void vnf_host::tell_agent(const std::string& name, bool serves, reply_promise pr
             watch_instance(running);
             tell(promise, {running.instance, {}});
           },
-          [this, name, promise](const caf::error& error) mutable { fail(name, runtime::describe(error), promise); });
+          [this, name, promise](const caf::error& error) mutable { not_opened(name, error, promise); });
+}
+
+/// Nobody has ordered one that goes on from before the start, and it knows its connections: it is kept unless its
+/// devices are refused.
+void vnf_host::not_opened(const std::string& name, const caf::error& why, const reply_promise& promise) {
+  if (promise.pending() || runtime::as_transport_error(why) == runtime::transport_errc::refused)
+    return fail(name, runtime::describe(why), promise);
+  auto& entry = hosted_.at(name);
+  entry.running = true;
+  watch_instance(entry);
+  open_again(name);
 }
 
 void vnf_host::open_again() {

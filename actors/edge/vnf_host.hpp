@@ -115,6 +115,7 @@ private:
   /// @param serves false: paths go on leading to where its row says.
   void tell_agent(const std::string& name, bool serves, reply_promise promise);
   /// Tells a new switch agent of the arms the switch already has, until it has heard.
+  void not_opened(const std::string& name, const caf::error& why, const reply_promise& promise);
   void open_again();
   void open_again(const std::string& name);
   void close_arms(const std::string& name);

@@ -346,3 +346,19 @@ TEST_CASE("ports go though the agent ends whose orders to remove them wait") {
   world.pass(3s);
   check_has_firewall(world, "dc1", false);
 }
+
+TEST_CASE(
+    "an instance that has outlived its edge's process goes on though the switch is busy, but not without devices") {
+  mano_world world;
+  auto& edge = world.edges.at("dc1");
+  edge.driver->survivors = {{firewall_at_dc1, {}, edge.driver->start(firewall_at_dc1, {}).value()}};
+  const bool has_devices = GENERATE(true, false);
+  edge.fast_path.is_busy = has_devices;
+  if (!has_devices)
+    edge.fast_path.missing_devices = {8};
+  caf::anon_send_exit(edge.at.directory->find(edge_names::vnf_host("dc1")), caf::exit_reason::kill);
+  world.pass(3s);
+  edge.fast_path.is_busy = false;
+  world.pass(3s);
+  check_has_firewall(world, "dc1", has_devices);
+}
