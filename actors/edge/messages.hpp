@@ -113,6 +113,8 @@ struct use_detours {
 struct idle_paths_due {};
 /// Switch agent → itself: time to look whether its ports have their devices.
 struct ports_due {};
+/// Path keeper → itself: paths that it has left alone for a while may be changed again.
+struct changes_due {};
 /// The actor of a flow_eraser → itself: time to ask the store again.
 struct erasures_due {};
 /// Service module → itself: time to look at what a former one has left.
@@ -208,6 +210,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::edges_unreachable)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::use_detours)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::idle_paths_due)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::ports_due)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::changes_due)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::erasures_due)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::left_rows_due)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::which_paths)

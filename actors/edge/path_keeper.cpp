@@ -21,6 +21,10 @@ namespace {
 
 /// Pause before what the store did not take is tried again.
 constexpr std::chrono::milliseconds retry_pause{100};
+/// When instances at two edges fail together, each edge gives its paths to the other's until the next digest. As fast
+/// as the store lets them, that keeps all switches sweeping their flows; a few tries find a third instance.
+constexpr int most_changes_of_a_path = 3;
+constexpr std::chrono::milliseconds changes_period{500};
 /// The switch agent answers between two bursts of events.
 constexpr std::chrono::milliseconds agent_timeout{1000};
 /// As often as digests change.
@@ -58,6 +62,11 @@ caf::behavior path_keeper::make_behavior() {
       [this](runtime::tick_atom) {
         stale_ = false;
         apply(steering_.repairs(), repaired_);
+      },
+      [this](changes_due) {
+        const auto has_waited = [](const auto& each) { return each.second > most_changes_of_a_path; };
+        if (std::ranges::any_of(std::exchange(changed_lately_, {}), has_waited))
+          apply(steering_.repairs(), repaired_);
       },
       [this](runtime::sweep_atom) { ask_for_instances(); },
   }
@@ -183,7 +192,12 @@ double path_keeper::load_of(model::path_id id) const {
 }
 
 void path_keeper::apply(std::vector<path_steering::change> changes, std::uint64_t& counted) {
-  std::erase_if(changes, [this](const auto& change) { return !changing_.insert(change.path.id).second; });
+  if (changed_lately_.empty() && !changes.empty())
+    delayed_send(this, changes_period, changes_due{});
+  std::erase_if(changes, [this](const auto& change) {
+    const auto id = change.path.id;
+    return changing_.contains(id) || ++changed_lately_[id] > most_changes_of_a_path || !changing_.insert(id).second;
+  });
   const auto write = [](const path_steering::change& change) {
     return store::compare_and_set_op{store::table::paths, model::keys::path(change.path.id), model::encode(change.path),
                                      change.expected};

@@ -19,6 +19,7 @@
 
 #include <array>
 #include <chrono>
+#include <map>
 #include <memory>
 #include <set>
 
@@ -68,6 +69,8 @@ private:
   std::set<std::string> watched_classes_;
   /// Paths whose change is on its way.
   std::set<model::path_id> changing_;
+  /// How often each was to be changed since the last `changes_due`.
+  std::map<model::path_id, int> changed_lately_;
   std::set<std::string> unreachable_;
   /// By account: packets ever, and packets a second between the last two looks.
   std::array<std::uint64_t, dataplane::max_path_accounts> packets_{};

@@ -67,7 +67,11 @@ std::optional<step> advance(const model::vnf_instance& row, const instance_view&
       return std::nullopt;
     return wants_to_move ? move(row, *vnf_class) : write(row, instance_phase::drained);
   case instance_phase::drained: return wants_to_move ? std::optional{move(row, *vnf_class)} : std::nullopt;
-  case instance_phase::replacing: return view.waits_for_flows() ? std::nullopt : std::optional{stop(row, false)};
+  case instance_phase::replacing:
+    if (!view.waits_for_flows())
+      return stop(row, false);
+    // The one that was to serve meanwhile has gone: new flows would be refused until the last of these has ended.
+    return view.is_needed ? std::optional{write(row, instance_phase::running)} : std::nullopt;
   case instance_phase::ending:
     // Its row is all that knows of the places it has left.
     if (view.waits_for_flows() || (!row.former_nodes.empty() && !view.is_overdue))

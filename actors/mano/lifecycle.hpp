@@ -30,6 +30,8 @@ struct instance_view {
   bool is_replaceable = false;
   /// It has waited for its flows as long as its class allows.
   bool is_overdue = false;
+  /// It has flows, and no other instance of its class is to take new ones.
+  bool is_needed = false;
 
   [[nodiscard]] bool waits_for_flows() const noexcept { return !is_quiet && !is_dead && !is_overdue; }
 };

@@ -218,6 +218,14 @@ bool mano_actor::is_quiet(const known_instance& of) const {
   });
 }
 
+bool mano_actor::is_needed(const known_instance& of) const {
+  return flows_of(of.row.name) > 0 && std::ranges::none_of(instances_, [&](const auto& each) {
+           const auto& other = each.second.row;
+           return other.vnf_class == of.row.vnf_class && !is_away(other.node, settings_.node_patience) &&
+                  (other.takes_flows() || other.phase == instance_phase::starting);
+         });
+}
+
 bool mano_actor::is_replaceable(const known_instance& of) const {
   bool is_covered = false;
   for (const auto& [name, other] : instances_) {
@@ -250,6 +258,7 @@ mano::instance_view mano_actor::view_of(const known_instance& of) const {
   mano::instance_view out;
   out.is_dead = is_dead(of);
   out.is_overdue = is_overdue(of);
+  out.is_needed = of.row.phase == instance_phase::replacing && is_needed(of);
   if (!of.row.takes_flows())
     out.is_quiet = is_quiet(of);
   else if (const auto* vnf_class = find_class(of.row.vnf_class);

@@ -108,6 +108,7 @@ private:
   [[nodiscard]] bool is_quiet(const known_instance& of) const;
   [[nodiscard]] bool is_overdue(const known_instance& of) const;
   /// Another one takes its flows, and none is being made anew.
+  [[nodiscard]] bool is_needed(const known_instance& of) const;
   [[nodiscard]] bool is_replaceable(const known_instance& of) const;
   [[nodiscard]] const seen_instance* seen(const std::string& instance) const;
   [[nodiscard]] std::uint64_t flows_of(const std::string& instance) const;

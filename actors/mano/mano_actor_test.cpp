@@ -301,3 +301,48 @@ TEST_CASE("instances of a new recipe replace the old ones, one after the other")
   CHECK(world.instance("fw-2").recipe == mano::recipe_of(changed));
   CHECK(world.candidates("firewall") == names{"fw-1", "fw-2"});
 }
+
+TEST_CASE("two edges whose instances fail together do not pass a path back and forth as fast as they can") {
+  mano_world world{{"dc1", "dc2"}, true};
+  mano_settings settings;
+  settings.classes.emplace_back().name = "firewall";
+  settings.instances = {{"fw-1", "firewall", "dc1", mano_world::rloc_of(1)},
+                        {"fw-2", "firewall", "dc2", mano_world::rloc_of(2)}};
+  (void)world.add_mano("a", settings);
+  world.pass(5s);
+  world.put_path(0x10, {"fw-1"});
+  const auto digest = world.execute(store::get_op{store::table::digests, "firewall"}).found.value().value;
+  world.simulation.network().set_faults([](const auto&) { return runtime::frame_verdict{.delay = 10ms}; });
+  for (auto& [name, edge] : world.edges)
+    edge.fast_path.deaf = {8};
+  for (int i = 0; i < 20; ++i) { // the digest is two seconds behind
+    (void)world.execute(store::put_op{store::table::digests, "firewall", digest, 0});
+    world.pass(90ms);
+  }
+  for (const auto& [name, edge] : world.edges) {
+    const auto changes = std::stoi(world.said(edge.at.directory->find(edge_names::path_keeper(name)), "repaired"));
+    CHECK(changes >= 1);
+    CHECK(changes <= 9);
+  }
+  world.edges.at("dc2").fast_path.deaf.clear();
+  world.pass(5s);
+  CHECK(world.path(0x10) == std::vector<std::string>{"fw-2"});
+}
+
+TEST_CASE("an instance that waits to be replaced takes flows again when the other one of its class ends") {
+  mano_world world;
+  (void)world.add_mano("a", two_firewalls());
+  for (auto& [name, edge] : world.edges)
+    edge.fast_path.counters->ports[9].flows_now.set(1);
+  world.pass(8s);
+  auto changed = two_firewalls().classes[0];
+  changed.setup = {"nft flush ruleset"};
+  (void)world.execute(
+      store::put_op{store::table::catalogue, model::keys::vnf_class("firewall"), model::encode(changed), 0});
+  world.pass(5s);
+  const auto serving = world.candidates("firewall");
+  REQUIRE(serving.size() == 1);
+  world.edit(serving[0], [](auto& row) { row.phase = model::instance_phase::ending; });
+  world.pass(5s);
+  CHECK(world.candidates("firewall") == names{serving[0] == "fw-1" ? "fw-2" : "fw-1"});
+}
