@@ -6,6 +6,7 @@ kernel's interface and retransmission counters, nft's own counters. Exit 1 when 
 
 import argparse
 import collections
+import concurrent.futures
 import hashlib
 import json
 import os
@@ -87,6 +88,18 @@ rm -f "$body"
     return [row for row in rows if len(row) == 4]
 
 
+def with_their_flows(fetch):
+    """What `fetch` returns, and the rows of the good site's flows. A row goes 30 s after its connection, which on a busy machine is before the last one."""
+    flows = {}
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        fetching = pool.submit(fetch)
+        while True:
+            is_over = concurrent.futures.wait([fetching], timeout=10).done
+            flows.update({f["tuple"]: f for f in glocal_json("flow", "ls")["flows"] if f"> {GOOD}:80" in f["tuple"]})
+            if is_over:
+                return fetching.result(), list(flows.values())
+
+
 def percentile(values, q):
     ordered = sorted(values)
     return ordered[min(len(ordered) - 1, int(q * len(ordered)))]
@@ -104,7 +117,7 @@ def run(report, directory):
     print(f"\n{CONNECTIONS} connections to the good site, {AT_ONCE} at once", flush=True)
     before = {i: (interface_counters(i, "in"), interface_counters(i, "out")) for c in CLASSES.values() for i in c}
     syn_before = syn_retransmissions("subscriber")
-    rows = fetch_many(directory)
+    rows, flows = with_their_flows(lambda: fetch_many(directory))
     good = [row for row in rows if row[0] == "0" and row[1] == web.sha256]
     report.check(len(good) == CONNECTIONS, f"{CONNECTIONS} downloads of {BODY_BYTES} B are byte-exact (SHA-256)",
                  f"{len(good)} of {len(rows)}")
@@ -113,7 +126,6 @@ def run(report, directory):
                  f"TCPSynRetrans +{syn_lost}")
     after = {i: (interface_counters(i, "in"), interface_counters(i, "out")) for c in CLASSES.values() for i in c}
 
-    flows = [f for f in glocal_json("flow", "ls")["flows"] if f"> {GOOD}:80" in f["tuple"]]
     paths = {p["id"]: p for p in glocal_json("chain", "ls")["paths"]}
     report.check(len(flows) == CONNECTIONS and all(f["path"] in paths for f in flows),
                  "each flow's chain is in the store", f"{len(flows)} flows, {len(paths)} paths")
