@@ -6,6 +6,7 @@ add_test(NAME layer_check_self_test
 set_tests_properties(layer_check layer_check_self_test PROPERTIES LABELS unit TIMEOUT 60)
 
 add_subdirectory(cli)
+add_subdirectory(edges)
 add_subdirectory(etcd)
 add_subdirectory(flow_file)
 add_subdirectory(lisp)

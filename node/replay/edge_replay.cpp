@@ -76,7 +76,6 @@ struct edge_replay::parts {
   void settle();
   void arrive(port_id port, byte_view frame);
   void handle_sent();
-  [[nodiscard]] bool answer_solicitation(frame_pool::sent& sent);
   [[nodiscard]] const dataplane::port_config* other_arm(const dataplane::port_config& arm) const;
 
   // Packets.
@@ -229,8 +228,12 @@ void edge_replay::parts::arrive(port_id port, byte_view frame) {
 void edge_replay::parts::handle_sent() {
   for (auto& sent : pool.take_sent()) {
     const auto* port = border.find(sent.port);
-    if (port == nullptr || answer_solicitation(sent))
+    if (port == nullptr)
       continue;
+    if (auto answer = imagined_advertisement(pool, sent)) {
+      arrivals.emplace_back(sent.port, std::move(*answer));
+      continue;
+    }
     if (port->is_arm()) {
       const auto* back = options.vnfs == imagined_vnf::wire ? other_arm(*port) : nullptr;
       if (back == nullptr)
@@ -248,21 +251,6 @@ void edge_replay::parts::handle_sent() {
     }
     on_frame({port->name, std::chrono::nanoseconds{now_ns - begin_ns}, std::move(sent.frame)});
   }
-}
-
-/// Every next hop is there and answers at once.
-bool edge_replay::parts::answer_solicitation(frame_pool::sent& sent) {
-  dataplane::parsed_packet parsed;
-  if (dataplane::parse(sent.frame, parsed) || !dataplane::is_neighbour_message(parsed))
-    return false;
-  const auto message = dataplane::decode_neighbour(sent.frame, parsed);
-  if (!message || message->op != dataplane::neighbour_message::operation::solicit)
-    return false;
-  auto answer = pool.make(sent.frame, sent.port);
-  if (!dataplane::write_advertisement(answer, *message, imagined_mac(false, sent.port), parsed.vlan))
-    arrivals.emplace_back(sent.port, bytes(answer.data, answer.data + answer.length));
-  pool.release(answer);
-  return true;
 }
 
 const dataplane::port_config* edge_replay::parts::other_arm(const dataplane::port_config& arm) const {

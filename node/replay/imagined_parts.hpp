@@ -4,10 +4,12 @@
 
 #include "actors/edge/vnf_driver.hpp"
 #include "dataplane/switch/counters.hpp"
-#include "dataplane/switch/lcore_channel.hpp"
 #include "dataplane/switch/southbound.hpp"
+#include "dataplane/wire/neighbour.hpp"
+#include "node/replay/frame_pool.hpp"
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -21,6 +23,39 @@ namespace glocal::node {
   return out;
 }
 
+/// Every next hop is there and answers at once. Nothing when `sent` asks for none.
+[[nodiscard]] inline std::optional<bytes> imagined_advertisement(frame_pool& pool, const frame_pool::sent& sent) {
+  dataplane::parsed_packet parsed;
+  if (dataplane::parse(sent.frame, parsed) || !dataplane::is_neighbour_message(parsed))
+    return std::nullopt;
+  const auto message = dataplane::decode_neighbour(sent.frame, parsed);
+  if (!message || message->op != dataplane::neighbour_message::operation::solicit)
+    return std::nullopt;
+  std::optional<bytes> out;
+  auto answer = pool.make(sent.frame, sent.port);
+  if (!dataplane::write_advertisement(answer, *message, imagined_mac(false, sent.port), parsed.vlan))
+    out.emplace(answer.data, answer.data + answer.length);
+  pool.release(answer);
+  return out;
+}
+
+/// A /30 of the link-local block for each arm, as the real drivers have. @param number among those of its edge.
+[[nodiscard]] inline actors::started_vnf imagined_arms(const model::vnf_instance& instance,
+                                                       const model::vnf_class& vnf_class, std::uint32_t number,
+                                                       std::uint16_t mtu) {
+  const auto arm = [&](bool out) {
+    const auto base = 0xa9fe'0000u | (number * 2 + (out ? 1 : 0)) << 2;
+    dataplane::port_config port;
+    port.name = instance.name + (out ? ".out" : ".in");
+    port.kind = out ? dataplane::port_kind::vnf_out : dataplane::port_kind::vnf_in;
+    port.addresses = {{ip_address::v4(base + 1), 30}};
+    port.peer_v4 = ip_address::v4(base + 2);
+    port.mtu = mtu;
+    return port;
+  };
+  return actors::with_tenant_of(vnf_class, {arm(false), arm(true)});
+}
+
 class imagined_driver final : public actors::vnf_driver {
 public:
   explicit imagined_driver(std::uint16_t mtu) : mtu_{mtu} {}
@@ -28,8 +63,7 @@ public:
   [[nodiscard]] expected<actors::started_vnf, std::string> start(const model::vnf_instance& instance,
                                                                  const model::vnf_class& vnf_class) override {
     running_.insert(instance.name);
-    const auto number = static_cast<std::uint32_t>(running_.size());
-    return actors::with_tenant_of(vnf_class, {arm(instance.name, false, number), arm(instance.name, true, number)});
+    return imagined_arms(instance, vnf_class, static_cast<std::uint32_t>(running_.size()), mtu_);
   }
   [[nodiscard]] expected<void, std::string> stop(const std::string& instance) override {
     running_.erase(instance);
@@ -44,18 +78,6 @@ public:
   [[nodiscard]] std::size_t running() const noexcept { return running_.size(); }
 
 private:
-  /// A /30 of the link-local block for each arm, as the real drivers have.
-  [[nodiscard]] dataplane::port_config arm(const std::string& instance, bool out, std::uint32_t number) const {
-    const auto base = 0xa9fe'0000u | (number * 2 + (out ? 1 : 0)) << 2;
-    dataplane::port_config port;
-    port.name = instance + (out ? ".out" : ".in");
-    port.kind = out ? dataplane::port_kind::vnf_out : dataplane::port_kind::vnf_in;
-    port.addresses = {{ip_address::v4(base + 1), 30}};
-    port.peer_v4 = ip_address::v4(base + 2);
-    port.mtu = mtu_;
-    return port;
-  }
-
   const std::uint16_t mtu_;
   std::set<std::string> running_;
 };
@@ -76,17 +98,24 @@ private:
 };
 
 /// The border of the replayed switch. Gives the ports the MAC addresses that devices would have, and knows them all.
-class replayed_border final : public dataplane::southbound {
+class replayed_border : public dataplane::southbound {
 public:
-  explicit replayed_border(dataplane::lcore_channel& channel) : channel_{channel} {}
+  explicit replayed_border(dataplane::southbound& channel) : channel_{channel} {}
 
   [[nodiscard]] expected<void, dataplane::submit_error> submit(dataplane::command&& order) override {
-    if (auto* opened = std::get_if<dataplane::add_port>(&order)) {
-      opened->port->mac = imagined_mac(true, opened->port->id);
-      ports_[opened->port->id] = *opened->port;
-    } else if (const auto* closed = std::get_if<dataplane::remove_port>(&order))
-      ports_.erase(closed->id);
-    return channel_.submit(std::move(order));
+    std::optional<dataplane::port_config> opened;
+    if (auto* adding = std::get_if<dataplane::add_port>(&order)) {
+      adding->port->mac = imagined_mac(true, adding->port->id);
+      opened = *adding->port;
+    }
+    const auto* removal = std::get_if<dataplane::remove_port>(&order);
+    const auto closed = removal != nullptr ? removal->id : dataplane::no_port;
+    const auto taken = channel_.submit(std::move(order));
+    if (taken && opened)
+      ports_[opened->id] = *opened;
+    else if (taken)
+      ports_.erase(closed);
+    return taken;
   }
   [[nodiscard]] std::size_t poll(std::span<dataplane::event> out) override { return channel_.poll(out); }
   [[nodiscard]] std::size_t poll_traces(std::span<dataplane::trace_record> out) override {
@@ -110,7 +139,7 @@ public:
   }
 
 private:
-  dataplane::lcore_channel& channel_;
+  dataplane::southbound& channel_;
   std::map<dataplane::port_id, dataplane::port_config> ports_;
 };
 

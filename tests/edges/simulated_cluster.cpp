@@ -1,0 +1,426 @@
+#include "tests/edges/simulated_cluster.hpp"
+
+#include "actors/edge/messages.hpp"
+#include "actors/store/digest_actor.hpp"
+#include "actors/store/placement_actor.hpp"
+#include "actors/store/store_cache.hpp"
+#include "actors/store/store_client.hpp"
+#include "actors/store/store_node.hpp"
+#include "base/hash.hpp"
+#include "dataplane/switch/lcore_group.hpp"
+#include "node/edge_actors.hpp"
+#include "node/mano_node.hpp"
+
+#include <caf/send.hpp>
+#include <unistd.h>
+
+#include <stdexcept>
+
+namespace glocal::edges {
+
+using namespace std::chrono_literals;
+using dataplane::port_kind;
+
+namespace {
+
+/// One look at all clocks.
+constexpr auto stride = 10ms;
+/// Of what causes each other while time stands still.
+constexpr std::size_t most_rounds = 100'000;
+constexpr std::string_view operator_node = "operator";
+
+/// Does one thing with the store.
+class errand final : public runtime::observed_actor {
+public:
+  errand(caf::actor_config& config, caf::actor client, std::function<void(store::store&)> what)
+      : runtime::observed_actor{config, "errand", "errand"}, store_{*this, std::move(client)}, what_{std::move(what)} {}
+  caf::behavior make_behavior() override {
+    what_(store_);
+    return store_.handler();
+  }
+
+private:
+  actors::actor_store store_;
+  std::function<void(store::store&)> what_;
+};
+
+/// @param ask is given the store and what to call with its answer.
+template <class Answer, class Ask>
+Answer await(simulated_cluster& cluster, const caf::actor& client, Ask ask) {
+  std::optional<Answer> out;
+  const auto runner = cluster.simulation.system().spawn<errand>(
+      client, [&](store::store& at) { ask(at, [&](Answer answer) { out = std::move(answer); }); });
+  for (cluster.simulation.run(); !out;)
+    cluster.pass(stride);
+  caf::anon_send_exit(runner, caf::exit_reason::kill);
+  cluster.simulation.run();
+  return std::move(*out);
+}
+
+} // namespace
+
+// --- Functions -------------------------------------------------------------------------------------------------------
+
+expected<actors::started_vnf, std::string> lasting_functions::start(const model::vnf_instance& instance,
+                                                                    const model::vnf_class& vnf_class) {
+  running.erase(instance.name);
+  std::uint32_t number = 0;
+  while (std::ranges::any_of(running, [&](const auto& other) { return other.second.arms.number == number; }))
+    ++number;
+  auto arms = node::imagined_arms(instance, vnf_class, number + 1, 1500);
+  arms.number = number;
+  running[instance.name] = {{instance, vnf_class, arms},
+                            instance.name + "/" + instance.node + "/" + std::to_string(++starts)};
+  return arms;
+}
+
+std::vector<actors::surviving_vnf> lasting_functions::take_survivors() {
+  std::vector<actors::surviving_vnf> out;
+  if (!std::exchange(have_survived, false))
+    return out;
+  std::erase_if(running, [](const auto& each) { return each.second.is_dead; });
+  for (const auto& [name, each] : running)
+    out.push_back(each);
+  return out;
+}
+
+expected<std::string, std::string> lasting_functions::run(const std::string& instance, const std::string& command,
+                                                          const std::string& input) {
+  if (!alive(instance))
+    return unexpected{instance + " does not run"};
+  auto& memory = running.at(instance).memory;
+  return command == "export" ? memory : memory = input;
+}
+
+expected<void, std::string> lasting_functions::stop(const std::string& instance) {
+  running.erase(instance);
+  return {};
+}
+
+// --- Nodes -----------------------------------------------------------------------------------------------------------
+
+struct simulated_cluster::fast_path final : node::replayed_border {
+  fast_path(machine& of, dataplane::switch_config tables, dataplane::lcore_channel::sizes rings, std::uint64_t now_ns)
+      : node::replayed_border{group}, functions{*of.functions}, eids{of.eids}, spread{of.config->lcores, 1},
+        group{spread, channels(rings)} {
+    for (const auto file = tables.file.path; lcores.size() < spread.lcores();) {
+      tables.file.path = file + "/" + std::to_string(lcores.size());
+      lcores.push_back(std::make_unique<dataplane::edge_switch>(tables, group.channel(lcores.size()), now_ns));
+    }
+    if (lcores.front()->cold() != dataplane::cold_start::no || !eids.rlocs || !eids.routes) {
+      eids = {};
+      return;
+    }
+    (void)group.submit(dataplane::set_known_rlocs{eids.rlocs});
+    (void)group.submit(dataplane::set_mappings{eids.routes});
+  }
+  [[nodiscard]] std::vector<std::unique_ptr<dataplane::lcore_channel>> channels(dataplane::lcore_channel::sizes rings) {
+    std::vector<std::unique_ptr<dataplane::lcore_channel>> out(spread.lcores());
+    for (auto& each : out)
+      each = std::make_unique<dataplane::lcore_channel>(
+          rings, [this] { has_news = true; }, [] {});
+    return out;
+  }
+
+  [[nodiscard]] expected<void, dataplane::submit_error> submit(dataplane::command&& order) override {
+    const auto* mappings = std::get_if<dataplane::set_mappings>(&order);
+    const auto* known = std::get_if<dataplane::set_known_rlocs>(&order);
+    dataplane::eid_tables next{mappings != nullptr ? mappings->table : eids.routes,
+                               known != nullptr ? known->table : eids.rlocs};
+    const auto taken = node::replayed_border::submit(std::move(order));
+    if (taken)
+      eids = std::move(next);
+    return taken;
+  }
+  [[nodiscard]] bool has_mappings() const override { return eids.routes != nullptr; }
+  [[nodiscard]] dataplane::port_state state_of(dataplane::port_id id) const override {
+    using enum dataplane::port_state;
+    const auto* port = find(id);
+    return port == nullptr ? closed : port->is_arm() && function_at(*port) == nullptr ? lost : open;
+  }
+  [[nodiscard]] const lasting_functions::function* function_at(const dataplane::port_config& arm) const {
+    const auto name = arm.name.substr(0, arm.name.rfind('.'));
+    return functions.alive(name) ? &functions.running.at(name) : nullptr;
+  }
+
+  const lasting_functions& functions;
+  dataplane::eid_tables& eids;
+  bool has_news = false;
+  const dataplane::lcore_spread spread;
+  dataplane::lcore_group group;
+  std::vector<std::unique_ptr<dataplane::edge_switch>> lcores;
+};
+
+simulated_cluster::simulated_cluster(node::cluster_config of, dataplane::lcore_channel::sizes rings, std::uint64_t seed,
+                                     surroundings& around)
+    : config{std::move(of)}, rings_{rings}, around_{around}, directory_{std::filesystem::temp_directory_path() /
+                                                                        ("glocal-edges-" + std::to_string(::getpid()))},
+      simulation{seed} {
+  std::filesystem::remove_all(directory_);
+  std::filesystem::create_directory(directory_);
+  std::vector<store::ring_node> stores;
+  for (const auto* each : config.nodes_with(node::role::store))
+    stores.push_back({each->name, ""});
+  ring_ = std::make_shared<const store::hash_ring>(*store::hash_ring::make(stores, 8));
+  for (const auto& each : config.nodes) {
+    machines[each.name].config = &each;
+    start(each.name);
+  }
+  const auto desk = simulation.node(std::string{operator_node});
+  operator_client_ = simulation.own(simulation.system().spawn<actors::store_client>(
+      actors::store_client_settings{ring_, config.replica_count()}, desk));
+  desk.directory->add(std::string{actors::store_client_name}, operator_client_);
+}
+
+simulated_cluster::~simulated_cluster() {
+  for (const auto& [name, each] : machines)
+    kill(name);
+  operator_client_ = nullptr;
+  std::error_code ignored;
+  std::filesystem::remove_all(directory_, ignored);
+}
+
+store::lease_id simulated_cluster::lease_of(const std::string& name) const {
+  return hash_text(name, machines.at(name).starts) | 1;
+}
+
+void simulated_cluster::start(const std::string& name) {
+  auto& it = machines.at(name);
+  if (it.top)
+    return;
+  ++it.starts;
+  it.transport = simulation.network().spawn_router(simulation.system(), {name, "test", it.starts},
+                                                   std::make_shared<runtime::directory>());
+  if (it.config->has(node::role::edge)) {
+    auto tables = node::switch_tables_of(config);
+    tables.awaits_rules = true;
+    tables.hash_key = 1;
+    tables.file.path = directory_ / (name + ".flows");
+    std::filesystem::create_directory(tables.file.path);
+    it.edge = std::make_shared<fast_path>(it, tables, rings_, now_ns());
+    it.functions->have_survived = true;
+  }
+  runtime::supervisor_options whole;
+  whole.strategy = runtime::restart_strategy::rest_for_one;
+  it.top = simulation.system().spawn<runtime::supervisor>("node", whole, children_of(it), it.transport.directory);
+}
+
+/// As the daemon has them.
+std::vector<runtime::child_spec> simulated_cluster::children_of(machine& it) {
+  std::vector<runtime::child_spec> children;
+  const auto add = [&](std::string_view name, runtime::child_factory start) {
+    auto& spec = children.emplace_back();
+    spec.name = spec.registered_as = name;
+    spec.start = std::move(start);
+  };
+  const auto& self = *it.config;
+  const auto client = [&it] { return it.transport.directory->find(actors::store_client_name); };
+  if (self.has(node::role::store))
+    add(actors::store_node_name, [this, &it](caf::local_actor& parent) {
+      actors::store_node_settings settings;
+      settings.ring = ring_;
+      settings.replicas = config.replica_count();
+      settings.config_register = actors::process_register::factory(register_);
+      return parent.spawn<actors::store_node>(settings, it.transport, it.disks.storage(ring_->slot_count()));
+    });
+  add(actors::store_client_name, [this, &it](caf::local_actor& parent) {
+    return parent.spawn<actors::store_client>(actors::store_client_settings{ring_, config.replica_count()},
+                                              it.transport);
+  });
+  if (self.has(node::role::store)) {
+    add(actors::placement_name, [this, &it, client](caf::local_actor& parent) {
+      actors::placement_settings settings;
+      settings.ring = ring_;
+      settings.replicas = config.replica_count();
+      return parent.spawn<actors::placement_actor>(settings, it.transport, client());
+    });
+    add("store/digests", [this, &self, client](caf::local_actor& parent) {
+      actors::digest_settings settings;
+      settings.ring = ring_;
+      settings.node = self.name;
+      return parent.spawn<actors::digest_actor>(settings, client());
+    });
+  }
+  if (self.has(node::role::edge)) {
+    add(actors::store_cache_name, [client](caf::local_actor& parent) {
+      return parent.spawn<actors::store_cache>(store::cache_options{}, client());
+    });
+    const node::edge_surroundings here{
+        .config = config,
+        .self = self,
+        .fast_path = *it.edge,
+        .ports = node::edge_ports_of(config, self),
+        .driver = it.functions,
+        .lease = lease_of(self.name),
+        .client = [&it] { return it.transport.directory->find(actors::store_cache_name); },
+        .uncached_client = client,
+        .directory = it.transport.directory,
+        .traces = std::make_shared<actors::trace_book>(),
+        .tags = std::make_shared<actors::path_tags>(directory_ / (self.name + ".tags")),
+        .detached_driver = false};
+    add("edge/" + self.name, [here](caf::local_actor& parent) {
+      return parent.spawn<runtime::supervisor>("edge/" + here.self.name, runtime::supervisor_options{},
+                                               node::edge_children(here), here.directory);
+    });
+  }
+  if (self.has(node::role::mano))
+    add("mano", [this, &it, client](caf::local_actor& parent) {
+      auto settings = node::mano_settings_of(config);
+      settings.lease = hash_text("mano", lease_of(it.config->name)) | 1;
+      return parent.spawn<actors::mano_actor>(std::move(settings), it.transport, client());
+    });
+  return children;
+}
+
+void simulated_cluster::kill(const std::string& name) {
+  auto& it = machines.at(name);
+  if (!it.top)
+    return;
+  simulation.run();
+  caf::anon_send_exit(it.transport.router, caf::exit_reason::user_shutdown); // its connections break
+  simulation.run();
+  caf::anon_send_exit(std::exchange(it.top, nullptr), caf::exit_reason::kill);
+  simulation.run();
+  it.transport.directory->clear();
+  it.transport = {};
+  if (const auto edge = std::exchange(it.edge, nullptr))
+    for (const auto& lcore : edge->lcores)
+      lcore->shut_down(pool_);
+  (void)pool_.take_sent();
+}
+
+void simulated_cluster::lose_flow_file(const std::string& edge) const {
+  std::filesystem::remove_all(directory_ / (edge + ".flows"));
+}
+
+const dataplane::counters& simulated_cluster::counters_of(const std::string& edge) const {
+  return machines.at(edge).edge->statistics();
+}
+
+std::map<std::string, std::string> simulated_cluster::state_of(const std::string& node, const std::string& actor) {
+  const auto who = machines.at(node).transport.directory->find(actor);
+  simulation.observatory().refresh(0ms);
+  simulation.run();
+  for (const auto& record : simulation.observatory().snapshot())
+    if (who && record.id == who.id())
+      return {record.state.begin(), record.state.end()};
+  return {};
+}
+
+std::optional<store::op_result> simulated_cluster::execute(store::operation operation) {
+  const auto done = await<store::batch_reply>(
+      *this, operator_client_, [&](store::store& at, const auto& answer) { at.execute({operation}, answer); });
+  return done ? std::optional{done->front()} : std::nullopt;
+}
+
+std::optional<std::vector<store::entry>> simulated_cluster::scan(store::table table) {
+  std::vector<store::entry> out;
+  for (std::string from;;) {
+    const auto page = await<expected<store::scan_page, store::store_error>>(
+        *this, operator_client_, [&](store::store& at, const auto& answer) { at.scan(table, "", 1000, from, answer); });
+    if (!page)
+      return std::nullopt;
+    out.insert(out.end(), page->entries.begin(), page->entries.end());
+    if ((from = page->continuation).empty())
+      return out;
+  }
+}
+
+// --- Time and wires --------------------------------------------------------------------------------------------------
+
+std::chrono::milliseconds simulated_cluster::now() const {
+  return std::chrono::duration_cast<std::chrono::milliseconds>(simulation.now().time_since_epoch());
+}
+
+std::uint64_t simulated_cluster::now_ns() const {
+  return dataplane::to_ns(simulation.now().time_since_epoch());
+}
+
+void simulated_cluster::pass(std::chrono::milliseconds span) {
+  settle();
+  for (const auto end = now() + span; now() < end; settle()) {
+    simulation.advance(stride);
+    for (auto& [name, it] : machines)
+      for (std::size_t i = 0; it.edge && i < it.edge->lcores.size(); ++i)
+        if (it.edge->lcores[i]->deadline() <= now_ns()) {
+          it.edge->lcores[i]->expire(now_ns(), pool_);
+          carry(it);
+        }
+  }
+}
+
+/// Until neither actors nor switches nor wires have anything to do now.
+void simulated_cluster::settle() {
+  for (std::size_t round = 0, happened = 1; happened > 0; ++round) {
+    if (round == most_rounds)
+      throw std::logic_error{"the cluster does not come to rest"};
+    happened = 0;
+    for (auto& [name, it] : machines) {
+      if (!it.edge)
+        continue;
+      for (const auto& lcore : it.edge->lcores)
+        if (!it.is_switch_late && lcore->execute_commands(now_ns(), pool_))
+          ++happened;
+      carry(it);
+      if (!it.is_agent_late && std::exchange(it.edge->has_news, false))
+        if (const auto agent = it.transport.directory->find(actors::edge_names::switch_agent(name)))
+          caf::anon_send(agent, runtime::wake_atom_v);
+    }
+    for (auto& each : std::exchange(wires_, {}))
+      if (each.due > now()) {
+        wires_.push_back(std::move(each));
+      } else {
+        arrive(std::move(each));
+        ++happened;
+      }
+    happened += simulation.run();
+  }
+}
+
+void simulated_cluster::send(const std::string& edge, bytes frame) {
+  auto& it = machines.at(edge);
+  wires_.push_back({&it, it.config->attachments.front().name, std::move(frame)});
+}
+
+void simulated_cluster::arrive(frame_on_wire one) {
+  const auto* port = one.to->edge ? one.to->edge->named(one.port) : nullptr;
+  if (port == nullptr)
+    return;
+  std::ranges::copy(std::as_bytes(std::span{port->mac.octets}), one.frame.begin());
+  const auto& edge = *one.to->edge;
+  const auto owner = edge.spread.owner_of(one.frame);
+  for (std::size_t i = 0; i < edge.lcores.size(); ++i)
+    if (owner == i || owner == dataplane::lcore_spread::everyone) {
+      const auto packet = pool_.make(one.frame, port->id);
+      edge.lcores[i]->process_burst({&packet, 1}, now_ns(), pool_);
+    }
+  carry(*one.to);
+}
+
+/// What its switch has just sent.
+void simulated_cluster::carry(machine& from) {
+  for (auto& sent : pool_.take_sent()) {
+    const auto* port = from.edge->find(sent.port);
+    if (port == nullptr || (port->kind == port_kind::underlay && from.is_unplugged))
+      continue;
+    dataplane::parsed_packet parsed;
+    if (dataplane::parse(sent.frame, parsed))
+      throw std::logic_error{"an edge has sent what can't be read"};
+    if (dataplane::is_neighbour_message(parsed)) {
+      if (auto answer = node::imagined_advertisement(pool_, sent))
+        wires_.push_back({&from, port->name, std::move(*answer)});
+    } else if (port->kind == port_kind::attachment) {
+      around_.receive(from.config->name, sent.frame);
+    } else if (port->kind == port_kind::underlay) {
+      for (auto& [name, to] : machines)
+        if (to.edge && !to.is_unplugged && to.config->underlay->rloc.address == parsed.tuple.destination)
+          wires_.push_back({&to, "underlay", sent.frame, now() + (from.delay ? from.delay() : 0ms)});
+    } else if (const auto* function = from.edge->function_at(*port)) {
+      if (auto back = around_.cross(*function, std::move(sent.frame)); !back.empty())
+        wires_.push_back(
+            {&from, function->instance.name + (port->kind == port_kind::vnf_in ? ".out" : ".in"), std::move(back)});
+    }
+  }
+}
+
+} // namespace glocal::edges

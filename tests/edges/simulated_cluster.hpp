@@ -1,0 +1,133 @@
+#pragma once
+// A cluster file's nodes in one thread and in virtual time: each edge with its real switch and all its actors, the
+// store, the MANO. Imagined are the wires, the disks, the register, and what is behind the edges' ports.
+
+#include "actors/store/actor_store.hpp"
+#include "actors/store/memory_storage.hpp"
+#include "actors/store/process_register.hpp"
+#include "dataplane/switch/edge_switch.hpp"
+#include "dataplane/switch/eid_file.hpp"
+#include "node/config.hpp"
+#include "node/replay/frame_pool.hpp"
+#include "node/replay/imagined_parts.hpp"
+#include "runtime/simulation.hpp"
+#include "runtime/supervisor.hpp"
+
+#include <deque>
+#include <filesystem>
+
+namespace glocal::edges {
+
+/// The functions at one edge. They outlive its process.
+class lasting_functions final : public actors::vnf_driver {
+public:
+  [[nodiscard]] expected<actors::started_vnf, std::string> start(const model::vnf_instance& instance,
+                                                                 const model::vnf_class& vnf_class) override;
+  [[nodiscard]] std::vector<actors::surviving_vnf> take_survivors() override;
+  [[nodiscard]] expected<void, std::string> stop(const std::string& instance) override;
+  /// The command "export" writes its memory, any other reads it.
+  [[nodiscard]] expected<std::string, std::string> run(const std::string& instance, const std::string& command,
+                                                       const std::string& input) override;
+  [[nodiscard]] bool alive(const std::string& instance) const override {
+    return running.contains(instance) && !running.at(instance).is_dead;
+  }
+
+  struct function : actors::surviving_vnf {
+    /// Stands for all it knows of connections: another each time it is made, unless it is given a former one's.
+    std::string memory;
+    bool is_dead = false;
+  };
+
+  std::map<std::string, function> running;
+  std::size_t starts = 0;
+  /// The edge's process has not asked for them yet.
+  bool have_survived = false;
+};
+
+class simulated_cluster {
+public:
+  /// What is behind the ports of all edges.
+  struct surroundings {
+    virtual ~surroundings() = default;
+    /// A frame has left an edge by an attachment.
+    virtual void receive(const std::string& edge, const bytes& frame) = 0;
+    /// What a function gives back at its other arm; nothing when it is empty.
+    [[nodiscard]] virtual bytes cross(const lasting_functions::function& function, bytes frame) = 0;
+  };
+
+  /// What ends with the process of an edge.
+  struct fast_path;
+  struct machine {
+    const node::node_config* config = nullptr;
+    runtime::transport transport;
+    /// Null while the node is down.
+    caf::actor top;
+    std::uint64_t starts = 0;
+    actors::memory_disks disks;
+    std::shared_ptr<lasting_functions> functions = std::make_shared<lasting_functions>();
+    /// What an edge's EID file would say.
+    dataplane::eid_tables eids;
+    std::shared_ptr<fast_path> edge;
+    /// Of each frame that it sends into the underlay; null: none.
+    std::function<std::chrono::milliseconds()> delay;
+    /// Its underlay carries nothing; its agent is not woken; its switch takes no orders.
+    bool is_unplugged = false, is_agent_late = false, is_switch_late = false;
+  };
+
+  /// @param rings between each switch and its agent. @param seed says in which order actors run.
+  simulated_cluster(node::cluster_config config, dataplane::lcore_channel::sizes rings, std::uint64_t seed,
+                    surroundings& around);
+  ~simulated_cluster();
+
+  void start(const std::string& name);
+  /// As kill -9 does: nothing is said to anybody. Disks, functions and the flow file stay.
+  void kill(const std::string& name);
+  /// Of an edge that is down: it will start cold.
+  void lose_flow_file(const std::string& edge) const;
+  /// From a host at the edge's first attachment.
+  void send(const std::string& edge, bytes frame);
+  void pass(std::chrono::milliseconds span);
+  [[nodiscard]] std::chrono::milliseconds now() const;
+
+  /// As an operator does, who reaches all nodes. Time passes meanwhile. Nothing when the store does not answer.
+  std::optional<store::op_result> execute(store::operation operation);
+  [[nodiscard]] std::optional<std::vector<store::entry>> scan(store::table table);
+
+  [[nodiscard]] store::lease_id lease_of(const std::string& name) const;
+  /// REQUIRES: the edge is up.
+  [[nodiscard]] const dataplane::counters& counters_of(const std::string& edge) const;
+  /// What an actor says of itself; empty when there is none.
+  [[nodiscard]] std::map<std::string, std::string> state_of(const std::string& node, const std::string& actor);
+
+  const node::cluster_config config;
+
+private:
+  struct frame_on_wire {
+    machine* to = nullptr;
+    std::string port;
+    bytes frame;
+    std::chrono::milliseconds due{0};
+  };
+
+  [[nodiscard]] std::uint64_t now_ns() const;
+  [[nodiscard]] std::vector<runtime::child_spec> children_of(machine& node);
+  void settle();
+  void arrive(frame_on_wire one);
+  void carry(machine& from);
+
+  const dataplane::lcore_channel::sizes rings_;
+  surroundings& around_;
+  const std::filesystem::path directory_;
+  std::shared_ptr<const store::hash_ring> ring_;
+  std::shared_ptr<actors::process_register::values> register_ = std::make_shared<actors::process_register::values>();
+  node::frame_pool pool_;
+  std::deque<frame_on_wire> wires_;
+  caf::actor operator_client_;
+
+public:
+  std::map<std::string, machine> machines;
+  /// Last: the actors end before what they use.
+  runtime::simulation simulation;
+};
+
+} // namespace glocal::edges

@@ -1,0 +1,86 @@
+#pragma once
+// Hosts that talk, and the functions between them. Each packet is followed, and what it must never do is
+// noted: reach its host past a class of its chain, or by another instance of a stateful class than those before it.
+
+#include "tests/edges/simulated_cluster.hpp"
+
+namespace glocal::edges {
+
+struct host {
+  std::string address;
+  /// Where it is now.
+  std::string edge;
+};
+
+struct connection {
+  enum class phase : std::uint8_t { opening, open, closing, over };
+
+  /// Among the hosts.
+  std::size_t client = 0, server = 0;
+  /// As the client sends it. No two at once have the same source port.
+  five_tuple tuple{};
+  std::string service;
+  phase is = phase::opening;
+  std::chrono::milliseconds silent_until{0};
+  /// Who asks, and who only answers.
+  bool server_asks = false;
+  /// When one of its hosts has roamed, until it is answered there and the store has had time to hear of it.
+  std::optional<std::chrono::milliseconds> roamed{};
+  /// Until then it may get other instances.
+  std::chrono::milliseconds is_excused_until{0};
+
+  /// The classes that it has crossed and must, each with the memory of its function if it is stateful.
+  std::string way{};
+  /// Those functions that have one.
+  std::vector<std::string> instances{};
+  /// The client's address as the server sees it.
+  std::string source{};
+  /// When a packet last reached its host, and when an answer did.
+  std::chrono::milliseconds heard{0}, answered{0};
+};
+
+class traffic final : public simulated_cluster::surroundings {
+public:
+  /// Of each connection that is not silent, one question.
+  void talk();
+  /// A packet of no service, by which its edge finds it.
+  void announce(const host& who) const;
+
+  void receive(const std::string& edge, const bytes& frame) override;
+  [[nodiscard]] bytes cross(const lasting_functions::function& function, bytes frame) override;
+
+  simulated_cluster* cluster = nullptr;
+  std::vector<host> hosts;
+  /// By service, all that it has had, of class names.
+  std::map<std::string, std::set<std::vector<std::string>>> chains;
+  std::vector<connection> connections;
+  /// Whether an instance, or its edge, is out or was lately.
+  std::function<bool(const std::string&)> is_lost;
+  /// Instances that let nothing through.
+  std::set<std::string> stuck;
+  /// What must not have happened, in words.
+  std::vector<std::string> wrongs;
+
+private:
+  struct crossing {
+    std::string instance, vnf_class;
+    /// Empty of a stateless class.
+    std::string memory;
+    bool may_be_left_out = false;
+  };
+  struct packet {
+    std::size_t connection = 0;
+    bool is_of_client = false, is_answer = false;
+    std::uint8_t flags = 0;
+    std::vector<crossing> crossed{};
+    bool has_arrived = false;
+  };
+
+  void send(const packet& what);
+  [[nodiscard]] bytes frame_of(std::size_t number, const std::string& client_address, std::uint16_t vlan = 0) const;
+  void judge(packet& arrived);
+
+  std::vector<packet> packets_;
+};
+
+} // namespace glocal::edges
