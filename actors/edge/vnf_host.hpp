@@ -8,9 +8,9 @@
 // has one; its ports go, and the answer comes, when nothing has passed them for `quiet_time`.
 // Orders about one instance do not overtake each other: while it is being started or ended the other is refused, and
 // the MANO asks again.
-// What a move makes gets no flows, and is not said to run, before a check has come through it. Then it is on trial
-// until its row says that it is here: it serves, but has no monitor; when the row says that the move is off, it ends.
-// No MANO could order that: it may have died, or not reach this node.
+// What a move makes gets no flows, and is not said to run, before a check has come through it, if its class has
+// checks. Then it is on trial until its row says that it is here: it serves, but has no monitor; when the row says that
+// the move is off, it ends. No MANO could order that: it may have died, or not reach this node.
 
 #include "actors/edge/messages.hpp"
 #include "actors/edge/path_tags.hpp"
@@ -114,8 +114,8 @@ private:
   void open_arms(const std::string& name, started_vnf started, const reply_promise& promise);
   /// @param serves false: paths go on leading to where its row says.
   void tell_agent(const std::string& name, bool serves, reply_promise promise);
-  /// Tells a new switch agent of the arms the switch already has, until it has heard.
   void not_opened(const std::string& name, const caf::error& why, const reply_promise& promise);
+  /// Tells a new switch agent of the arms the switch already has, until it has heard.
   void open_again();
   void open_again(const std::string& name);
   void close_arms(const std::string& name);
