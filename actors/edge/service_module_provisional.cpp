@@ -306,7 +306,7 @@ void service_module::yield(const connection_key& of, const model::flow_record& w
     chooser_.forget(path->instances);
   program_flows answers;
   answers.installs.push_back(installation(winner, dataplane::no_hold));
-  // The switch holds the flow as this edge's own, and moves such by its owner's word only.
+  // The switch holds the flow as this edge's own, and would take any other order without a hold for a late packet's.
   answers.installs.back().owner = true;
   answer(std::move(answers));
   if (winner.initiator == settings_.edge && !passes_on(winner, host))

@@ -187,7 +187,7 @@ struct daemon::parts {
 
   /// This node's store client, looked up when an actor is made: it may have been restarted.
   [[nodiscard]] caf::actor client() const { return directory->find(actors::store_client_name); }
-  /// The same for the edge's actors: with a cache in front.
+  /// The same for those of the edge's actors that may read what is old: with a cache in front.
   [[nodiscard]] caf::actor edge_client() const {
     return config.store.cache_entries == 0 ? client() : directory->find(actors::store_cache_name);
   }

@@ -1,6 +1,6 @@
 #pragma once
 // What a replay imagines around the real parts: functions that are there by being asked for, and the switches of the
-// other edges, which take every order and see no packet.
+// other edges, which take every order and see no packet. tests/edges has the same arms, next hops and border.
 
 #include "actors/edge/vnf_driver.hpp"
 #include "dataplane/switch/counters.hpp"
