@@ -37,7 +37,8 @@ replica::replica(slot_id slot, member self, const replica_options& options, reco
       throw std::logic_error{"the recovered log has a gap after " + std::to_string(log_.last().index)};
     log_.append(std::move(entry));
   }
-  durable_ = log_.last().index;
+  recovered_ = log_.last();
+  durable_ = recovered_.index;
 }
 
 void replica::take(replica_event& event) {

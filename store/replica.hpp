@@ -280,6 +280,7 @@ private:
   void on(unsubscribe_event& event);
   void on(renew_leases_event& event);
   void on(revoke_lease_event& event);
+  [[nodiscard]] bool has_committed_state() const noexcept;
   bool may_write(request_id request);
   void wait_for(log_index index, request_id request) { pending_.push_back({index, request}); }
   bool answer_write_once(const batch_event& event);
@@ -333,6 +334,8 @@ private:
   log_index durable_, commit_, checked_;
   log_index noop_ = 0;
   log_position applied_;
+  /// Where its log ended when it started.
+  log_position recovered_;
   few_map<member, peer> peers_;
   replica_log log_;
   std::uint64_t next_write_ = 1;

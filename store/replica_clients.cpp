@@ -23,7 +23,13 @@ bool replica::serving() const noexcept {
 bool replica::is_current() const noexcept {
   if (role_ != replica_role::follower)
     return serving();
-  return is_member() && leader_ && since(heard_) < options_.stale_after;
+  return has_committed_state() && leader_ && since(heard_) < options_.stale_after;
+}
+
+/// A member's log has all that is committed. But after a restart its rows are the engine's, which may be minutes
+/// behind, until a primary has said how much of that log counts: all of it, or an entry of a later epoch in its place.
+bool replica::has_committed_state() const noexcept {
+  return is_member() && (applied_ >= recovered_ || !holds(rule::replays_first));
 }
 
 bool replica::may_write(request_id request) {
@@ -91,11 +97,11 @@ void replica::on(unsubscribe_event& event) {
 
 // --- reads ---
 
-/// Any replica may say that a write-once key is there; that it is not, only the primary knows (rule 6).
+/// Any member may say that a write-once key is there; that it is not, only the primary knows (rule 6).
 bool replica::answer_write_once(const batch_event& event) {
   std::vector<row_result> results;
   for (const auto& op : event.operations) {
-    if (!is_write_once(op.table))
+    if (!is_write_once(op.table) || !has_committed_state())
       return false;
     results.push_back(table_.read(op.table, op.key));
     if (!results.back().ok() && (role_ == replica_role::primary || holds(rule::absent_by_primary)))

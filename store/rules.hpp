@@ -43,6 +43,8 @@ enum class rule : std::uint8_t {
   vouches_for_its_epoch,
   /// 6. "absent" is said by the primary only.
   absent_by_primary,
+  /// 6. A replica that has restarted tells nobody what it has before it has applied its log again.
+  replays_first,
   /// 7. A timeout means unknown.
   timeout_is_unknown,
   /// 8. An expiry names the version of the lease it ends.

@@ -45,7 +45,7 @@ inline constexpr table last_table = table::placement;
   return value == table::status || value == table::links;
 }
 
-/// Tables whose entries nobody overwrites while they are leased: what is there may be told by any replica, and who lost
+/// Tables whose entries nobody overwrites while they are leased: what is there may be told by any member, and who lost
 /// a put-if-absent has lost it for good.
 [[nodiscard]] constexpr bool is_write_once(table value) noexcept {
   return value == table::flows;

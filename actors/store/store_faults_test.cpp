@@ -280,6 +280,24 @@ TEST_CASE_METHOD(faulty_cluster, "a watcher that ends takes its watches with it"
   CHECK(watchers() == 0);
 }
 
+TEST_CASE_METHOD(faulty_cluster, "a node that has just restarted tells nothing older than what was acknowledged") {
+  const auto flow = key_at("s2", table::flows), path = key_at("s2", table::paths);
+  REQUIRE(op(store::put_op{table::flows, flow, "v"})->ok());
+  sim.advance(60s); // the engines have it
+  REQUIRE(op(store::erase_op{table::flows, flow})->ok());
+  REQUIRE(op(store::put_op{table::paths, path, "v"})->ok());
+  for (const auto* node : {"s1", "s2", "s3"})
+    kill(node);
+  start(GENERATE("s1", "s2", "s3"));
+  const auto got = start_op(store::get_op{table::flows, flow});
+  std::vector<store::watch_event::kind> told;
+  (void)user->watch(table::paths, "", [&](const store::watch_event& event) { told.push_back(event.what); });
+  sim.advance(10s);
+  CHECK(told == std::vector{store::watch_event::kind::put, store::watch_event::kind::live});
+  REQUIRE(*got);
+  CHECK_FALSE((**got && (**got)->found));
+}
+
 TEST_CASE_METHOD(faulty_cluster,
                  "a lease survives the restart and the loss of a node, with and without entries there") {
   const auto key = key_at("s2", table::flows);

@@ -41,6 +41,7 @@ const row rows[] = {
     {rule::confirmed_read, "6: a primary reads without asking", "muted"},
     {rule::vouches_for_its_epoch, "6: a node vouches for a replica that has entered another epoch", "muted"},
     {rule::absent_by_primary, "6: a backup says that a flow is not there", "mixed"},
+    {rule::replays_first, "6: a replica that has restarted serves watches from its engine's rows", "mixed"},
     {rule::timeout_is_unknown, "7: a client takes a timeout for a failure", "mixed"},
     {rule::expiry_names_version, "8: an expiry ends a lease that was renewed meanwhile", "leases"},
     {rule::full_time_after_takeover, "8: a new primary ends leases at once", "mixed"},

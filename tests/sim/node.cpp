@@ -47,6 +47,7 @@ void node::start() {
   if (!recovered)
     return world_.must.violation(name_ + " does not start: " + recovered.error().message);
   last_applied_ = recovered->state.at;
+  committed_before_ = world_.must.last_index();
   try {
     process_ =
         std::make_unique<store::replica>(store::slot_id{0}, store::member{name_, disk_.incarnation}, options_,
@@ -235,6 +236,8 @@ void node::end_turn() {
     world_.must.violation(name_ + ": " + bug.what());
     return crash();
   }
+  if (process_->is_current() && process_->commit_index() < committed_before_)
+    world_.must.violation(name_ + " would serve watches without what was committed before it started");
   gather_changes(actions);
   for (auto& action : actions)
     if (life == life_)

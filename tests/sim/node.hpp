@@ -130,6 +130,8 @@ private:
   std::map<store::request_id, question> asked_;
   std::map<store::subscription_id, records_callback> watchers_;
   store::log_position last_applied_;
+  /// By anybody, when this life began.
+  store::log_index committed_before_ = 0;
   /// Committed, and not with the disk yet.
   std::vector<store::slot_write> unflushed_;
   /// Of rows, in this life.
