@@ -29,6 +29,9 @@ constexpr std::uint32_t trace_ids_per_lcore = (std::uint32_t{1} << 24) / max_lco
 
 /// All counters stand before the first histogram, whatever they are called.
 constexpr auto plain_counters = offsetof(counters, setup_latency) / sizeof(counter);
+/// Among them, those of checks.
+constexpr auto checks_begin = offsetof(counters, checks) / sizeof(counter);
+constexpr auto checks_end = checks_begin + sizeof(counters::checks) / sizeof(counter);
 static_assert(std::is_standard_layout_v<counters> && sizeof(counter) == sizeof(std::uint64_t) &&
               offsetof(counters, setup_latency) % sizeof(counter) == 0);
 
@@ -37,6 +40,29 @@ counter* first_of(counters& all) noexcept {
 }
 const counter* first_of(const counters& all) noexcept {
   return reinterpret_cast<const counter*>(&all);
+}
+
+/// A slot that is given to another function or edge may come to another lcore, and its sequence numbers go on there.
+void gather_checks(const std::vector<std::unique_ptr<lcore_channel>>& channels, std::size_t slot,
+                   check_counters& into) noexcept {
+  std::uint64_t sent = 0, answered = 0, round_trip_ns = 0, answers = 0, packets = 0, bytes = 0;
+  for (const auto& each : channels) {
+    const auto& its = each->statistics().checks[slot];
+    sent = std::max(sent, its.sent.value());
+    if (const auto latest = its.answered.value(); latest > answered) {
+      answered = latest;
+      round_trip_ns = its.round_trip_ns.value();
+    }
+    answers += its.answers.value();
+    packets += its.packets.value();
+    bytes += its.bytes.value();
+  }
+  into.sent.set(sent);
+  into.answered.set(answered);
+  into.answers.set(answers);
+  into.round_trip_ns.set(round_trip_ns);
+  into.packets.set(packets);
+  into.bytes.set(bytes);
 }
 
 } // namespace
@@ -192,12 +218,15 @@ const counters& lcore_group::statistics() const {
   // One at a time, so that no sum goes back.
   const std::lock_guard lock{summing_};
   auto& all = sums_->all;
-  for (std::size_t i = 0; i < plain_counters; ++i) {
-    std::uint64_t sum = 0;
-    for (const auto& each : channels_)
-      sum += first_of(each->statistics())[i].value();
-    first_of(all)[i].set(sum);
-  }
+  for (const auto& [begin, end] : {std::pair{std::size_t{0}, checks_begin}, std::pair{checks_end, plain_counters}})
+    for (auto i = begin; i < end; ++i) {
+      std::uint64_t sum = 0;
+      for (const auto& each : channels_)
+        sum += first_of(each->statistics())[i].value();
+      first_of(all)[i].set(sum);
+    }
+  for (std::size_t slot = 0; slot < max_checks; ++slot)
+    gather_checks(channels_, slot, all.checks[slot]);
   const auto now = std::chrono::steady_clock::now();
   if (now - sums_->histograms_at < histogram_pace)
     return all;

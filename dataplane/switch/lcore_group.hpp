@@ -28,8 +28,8 @@ public:
   [[nodiscard]] std::size_t poll_traces(std::span<trace_record> out) override;
   void arm() override;
   [[nodiscard]] bool empty() const override;
-  /// The sums over all lcores as of this call, histograms as of a second ago; the reference stays good. With one lcore
-  /// its own counters, at no cost.
+  /// The sums over all lcores as of this call, histograms as of a second ago, of checks the latest; the reference
+  /// stays good. With one lcore its own counters, at no cost.
   [[nodiscard]] const counters& statistics() const override;
 
   [[nodiscard]] lcore_channel& channel(std::size_t lcore) noexcept { return *channels_[lcore]; }

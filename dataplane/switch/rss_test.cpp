@@ -168,6 +168,25 @@ TEST_CASE("a check is sent once, by the lcore its answer comes to") {
   }
 }
 
+TEST_CASE("a slot whose checks have come to another lcore says nothing of those that the former one missed") {
+  lcore_bench edge{2};
+  const auto count = [&](std::size_t lcore, std::uint64_t sent, std::uint64_t answered, std::uint64_t answers) {
+    auto& its = edge.border.channel(lcore).mutable_counters().checks[300];
+    its.sent.set(sent);
+    its.answered.set(answered);
+    its.answers.set(answers);
+    its.round_trip_ns.set(1000 * answered);
+  };
+  const auto former = GENERATE(0u, 1u);
+  count(former, 90, 40, 40);
+  count(1 - former, 95, 94, 4);
+  const auto& seen = edge.border.statistics().checks[300];
+  CHECK(seen.sent.value() == 95);
+  CHECK(seen.answered.value() == 94);
+  CHECK(seen.answers.value() == 44);
+  CHECK(seen.round_trip_ns.value() == 94'000);
+}
+
 TEST_CASE("what lcores count is added up, histograms bucket by bucket") {
   lcore_bench edge{3};
   histogram wanted;

@@ -140,6 +140,10 @@ void traffic::judge(packet& arrived) {
     it.is_excused_until = std::max(it.is_excused_until, cluster->now());
   const bool is_excused = it.is == phase::opening || it.is == phase::over || it.heard <= it.is_excused_until;
   const auto& all = cluster->config.vnf_classes;
+  // docs/cluster-file.md, "replies": one that has no row passes where no class is stateful. The way is still to be
+  // chosen.
+  if (is_excused && !arrived.is_of_client && classes.empty())
+    it.is_excused_until = std::max(it.is_excused_until, cluster->now());
   const auto is_taken = [&](const std::vector<std::string>& chain) {
     auto needed = chain;
     std::erase_if(needed, [&](const auto& name) {
