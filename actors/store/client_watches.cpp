@@ -78,10 +78,14 @@ void client_watches::place(host_lists hosts) {
 }
 
 void client_watches::subscribe(const key& name) {
-  auto& watch = *watches_.at(name);
+  subscribe(name, std::set{watches_.at(name)->loose});
+}
+
+void client_watches::subscribe(const key& name, const std::set<store::slot_id>& some) {
   std::map<std::size_t, std::vector<store::slot_id>> by_node;
-  for (const auto slot : std::exchange(watch.loose, {}))
-    by_node[hosts_[slot].front()].push_back(slot);
+  for (const auto slot : some)
+    if (watches_.at(name)->loose.erase(slot) > 0)
+      by_node[hosts_[slot].front()].push_back(slot);
   for (auto& [node, slots] : by_node)
     open_stream(name, node, std::move(slots));
 }
@@ -130,16 +134,21 @@ void client_watches::on_reply(const key& name, store::subscription_id id, const 
     heard_[opened.node] = self_.system().clock().now();
     return;
   }
-  const auto asked = opened.slots.size();
+  std::set<store::slot_id> served{opened.slots.begin(), opened.slots.end()}, refused;
   const auto node = opened.node;
   lose(name, watch, id, false, reply.refused.empty());
   for (const auto slot : reply.refused)
-    if (slot < hosts_.size())
+    if (served.erase(slot) > 0) {
+      refused.insert(slot);
       move_on(slot, node);
+    }
   elsewhere_();
-  // What it did not refuse it serves; where it refused all, the next node may have no more: that waits for the timer.
-  if (!reply.refused.empty() && reply.refused.size() < asked)
-    subscribe(name);
+  // Where it refused all, the next node may have no more: that waits for the timer. Else each part is asked for by
+  // itself, so that slots which nobody serves hold up no others, and the asking comes to an end.
+  if (served.empty() || refused.empty())
+    return;
+  subscribe(name, served);
+  subscribe(name, refused);
 }
 
 void client_watches::lose(const key& name, open_watch& watch, store::subscription_id id, bool tell_node,

@@ -77,6 +77,8 @@ private:
 
   /// Opens streams for all loose slots.
   void subscribe(const key& name);
+  /// For those of `some` that are.
+  void subscribe(const key& name, const std::set<store::slot_id>& some);
   void subscribe_all();
   void open_stream(const key& name, std::size_t node, std::vector<store::slot_id> slots);
   void on_reply(const key& name, store::subscription_id id, const store::node_watch_reply& reply);

@@ -280,6 +280,34 @@ TEST_CASE_METHOD(faulty_cluster, "a watcher that ends takes its watches with it"
   CHECK(watchers() == 0);
 }
 
+TEST_CASE_METHOD(faulty_cluster, "slots that nobody serves keep no watch from the others, and make no storm") {
+  const auto served = key_at("s1", table::paths), orphan = key_at("s2", table::paths);
+  for (const auto& key : {served, orphan})
+    REQUIRE(op(store::put_op{table::paths, key, "v"})->ok());
+  registers->unreachable = true;
+  kill("s2");
+  sim.advance(10s);
+  constexpr int storm = 2000;
+  int asked = 0;
+  sim.network().set_faults([&](const runtime::frame_event& frame) -> runtime::frame_verdict {
+    return {frame.from == "e1" && frame.kind == static_cast<std::uint16_t>(store::frame_kind::watch_request) &&
+                ++asked > storm,
+            0ms};
+  });
+  std::set<std::string> told;
+  (void)user->watch(table::paths, "", [&](const store::watch_event& event) {
+    if (event.what != store::watch_event::kind::suspect)
+      told.insert(event.what == store::watch_event::kind::live ? "live" : event.entry.key);
+  });
+  sim.advance(10s);
+  CHECK(asked < 50);
+  CHECK(told == std::set{served});
+  hear_all();
+  registers->unreachable = false;
+  sim.advance(10s);
+  CHECK(told == std::set<std::string>{served, orphan, "live"});
+}
+
 TEST_CASE_METHOD(faulty_cluster, "a node that has just restarted tells nothing older than what was acknowledged") {
   const auto flow = key_at("s2", table::flows), path = key_at("s2", table::paths);
   REQUIRE(op(store::put_op{table::flows, flow, "v"})->ok());
@@ -291,7 +319,10 @@ TEST_CASE_METHOD(faulty_cluster, "a node that has just restarted tells nothing o
   start(GENERATE("s1", "s2", "s3"));
   const auto got = start_op(store::get_op{table::flows, flow});
   std::vector<store::watch_event::kind> told;
-  (void)user->watch(table::paths, "", [&](const store::watch_event& event) { told.push_back(event.what); });
+  (void)user->watch(table::paths, "", [&](const store::watch_event& event) {
+    if (event.what != store::watch_event::kind::suspect)
+      told.push_back(event.what);
+  });
   sim.advance(10s);
   CHECK(told == std::vector{store::watch_event::kind::put, store::watch_event::kind::live});
   REQUIRE(*got);
