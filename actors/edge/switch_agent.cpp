@@ -27,6 +27,10 @@ constexpr std::size_t events_per_poll = 256;
 /// A switch that was busy is asked again after this; its command ring drains in microseconds once it runs.
 constexpr std::chrono::milliseconds busy_pause{1};
 
+/// Of several lcores the counters are added up when somebody asks: so often for the edge's actors that hold them. Not
+/// with each check, as that reads 300 KB of each lcore.
+constexpr std::chrono::milliseconds counting_period{100};
+
 /// Such commands are as many as packets or checks are; the others as many as changes of the global state.
 bool is_about_traffic(const command& order) {
   return std::holds_alternative<install_flow>(order) || std::holds_alternative<refuse>(order) ||
@@ -121,7 +125,9 @@ caf::behavior switch_agent::make_behavior() {
       [this](const close_instance& instance) { close(instance); },
       [this](const send_check& order) {
         submit(order);
-        // Of several lcores the counters are added up when somebody asks: for who asked for the check.
+        if (clock().now() - counted_at_ < counting_period)
+          return;
+        counted_at_ = clock().now();
         (void)southbound_.statistics();
       },
       [this](which_flows) {

@@ -239,6 +239,8 @@ private:
   /// What the switch was told last, and what it holds for EIDs that the xTR is finding.
   std::shared_ptr<const dataplane::eid_table> routes_;
   std::map<std::pair<model::tenant_id, ip_address>, std::vector<dataplane::hold_id>> wanted_eids_;
+  /// When the switch's counters were last added up.
+  std::chrono::steady_clock::time_point counted_at_;
   bool stale_ = false, instances_stale_ = false, all_paths_stale_ = false;
   /// Programmed ones that have changed.
   std::set<model::path_id> stale_paths_;

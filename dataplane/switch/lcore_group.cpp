@@ -35,44 +35,53 @@ constexpr auto checks_end = checks_begin + sizeof(counters::checks) / sizeof(cou
 static_assert(std::is_standard_layout_v<counters> && sizeof(counter) == sizeof(std::uint64_t) &&
               offsetof(counters, setup_latency) % sizeof(counter) == 0);
 
-counter* first_of(counters& all) noexcept {
-  return reinterpret_cast<counter*>(&all);
-}
-const counter* first_of(const counters& all) noexcept {
-  return reinterpret_cast<const counter*>(&all);
-}
-
-/// A slot that is given to another function or edge may come to another lcore, and its sequence numbers go on there.
-void gather_checks(const std::vector<std::unique_ptr<lcore_channel>>& channels, std::size_t slot,
-                   check_counters& into) noexcept {
-  std::uint64_t sent = 0, answered = 0, round_trip_ns = 0, answers = 0, packets = 0, bytes = 0;
-  for (const auto& each : channels) {
-    const auto& its = each->statistics().checks[slot];
-    sent = std::max(sent, its.sent.value());
-    if (const auto latest = its.answered.value(); latest > answered) {
-      answered = latest;
-      round_trip_ns = its.round_trip_ns.value();
-    }
-    answers += its.answers.value();
-    packets += its.packets.value();
-    bytes += its.bytes.value();
-  }
-  into.sent.set(sent);
-  into.answered.set(answered);
-  into.answers.set(answers);
-  into.round_trip_ns.set(round_trip_ns);
-  into.packets.set(packets);
-  into.bytes.set(bytes);
-}
-
 } // namespace
 
 /// The sums, and how much of each lcore's histograms is in them.
 struct lcore_group::sums {
   counters all;
+  std::vector<const counters*> parts;
   std::chrono::steady_clock::time_point histograms_at{};
   /// By lcore, and by the value that stands for a bucket.
   std::vector<std::array<std::map<std::uint64_t, std::uint64_t>, 2>> seen;
+
+  /// Of the plain counters, by their places.
+  void add_up(std::size_t begin, std::size_t end) noexcept {
+    const std::span lcores{parts};
+    for (auto i = begin; i < end; ++i) {
+      std::uint64_t sum = 0;
+      for (const auto* each : lcores)
+        sum += reinterpret_cast<const counter*>(each)[i].value();
+      reinterpret_cast<counter*>(&all)[i].set(sum);
+    }
+  }
+  void add_up(port_id port) noexcept {
+    constexpr auto of_port = sizeof(port_counters) / sizeof(counter);
+    const auto begin = offsetof(counters, ports) / sizeof(counter) + port * of_port;
+    add_up(begin, begin + of_port);
+  }
+  /// A slot that is given to another function or edge may come to another lcore, and its sequence numbers go on there.
+  void gather_checks(std::size_t slot) noexcept {
+    std::uint64_t sent = 0, answered = 0, round_trip_ns = 0, answers = 0, packets = 0, bytes = 0;
+    for (const auto* each : parts) {
+      const auto& its = each->checks[slot];
+      sent = std::max(sent, its.sent.value());
+      if (const auto latest = its.answered.value(); latest > answered) {
+        answered = latest;
+        round_trip_ns = its.round_trip_ns.value();
+      }
+      answers += its.answers.value();
+      packets += its.packets.value();
+      bytes += its.bytes.value();
+    }
+    auto& into = all.checks[slot];
+    into.sent.set(sent);
+    into.answered.set(answered);
+    into.answers.set(answers);
+    into.round_trip_ns.set(round_trip_ns);
+    into.packets.set(packets);
+    into.bytes.set(bytes);
+  }
 
   /// Adds what `from` has recorded since the last call, bucket by bucket.
   static void add_news(const histogram& from, std::map<std::uint64_t, std::uint64_t>& seen, histogram& into) {
@@ -99,6 +108,8 @@ struct lcore_group::sums {
 lcore_group::lcore_group(const lcore_spread& spread, std::vector<std::unique_ptr<lcore_channel>> channels)
     : spread_{spread}, channels_{std::move(channels)}, sums_{std::make_unique<sums>()} {
   sums_->seen.resize(channels_.size());
+  for (const auto& each : channels_)
+    sums_->parts.push_back(&each->statistics());
 }
 
 lcore_group::~lcore_group() = default;
@@ -138,6 +149,12 @@ expected<void, submit_error> lcore_group::submit(command&& order) {
   if (const auto* check = std::get_if<send_check>(&order)) {
     // By the lcore that its answer comes to.
     const auto ends = ends_of(*check, ports_);
+    if (ends && is_valid(order)) {
+      const std::lock_guard lock{summing_};
+      sums_->gather_checks(check->slot);
+      sums_->add_up(ends->from->id);
+      sums_->add_up(ends->to->id);
+    }
     return to(ends ? spread_.owner_of(ends->source, ends->destination) : 0);
   }
   const auto* added = std::get_if<add_port>(&order);
@@ -218,15 +235,10 @@ const counters& lcore_group::statistics() const {
   // One at a time, so that no sum goes back.
   const std::lock_guard lock{summing_};
   auto& all = sums_->all;
-  for (const auto& [begin, end] : {std::pair{std::size_t{0}, checks_begin}, std::pair{checks_end, plain_counters}})
-    for (auto i = begin; i < end; ++i) {
-      std::uint64_t sum = 0;
-      for (const auto& each : channels_)
-        sum += first_of(each->statistics())[i].value();
-      first_of(all)[i].set(sum);
-    }
+  sums_->add_up(0, checks_begin);
+  sums_->add_up(checks_end, plain_counters);
   for (std::size_t slot = 0; slot < max_checks; ++slot)
-    gather_checks(channels_, slot, all.checks[slot]);
+    sums_->gather_checks(slot);
   const auto now = std::chrono::steady_clock::now();
   if (now - sums_->histograms_at < histogram_pace)
     return all;

@@ -29,7 +29,8 @@ public:
   void arm() override;
   [[nodiscard]] bool empty() const override;
   /// The sums over all lcores as of this call, histograms as of a second ago, of checks the latest; the reference
-  /// stays good. With one lcore its own counters, at no cost.
+  /// stays good, and a send_check renews in it what is counted of its slot and ports. With one lcore its own counters,
+  /// at no cost.
   [[nodiscard]] const counters& statistics() const override;
 
   [[nodiscard]] lcore_channel& channel(std::size_t lcore) noexcept { return *channels_[lcore]; }

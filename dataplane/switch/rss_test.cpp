@@ -168,6 +168,20 @@ TEST_CASE("a check is sent once, by the lcore its answer comes to") {
   }
 }
 
+TEST_CASE("who has a check sent sees what became of the former ones, without all counters being added up") {
+  lcore_bench edge{2};
+  const auto& held = edge.border.statistics();
+  edge.order(add_port{underlay(under, "192.0.1.1/24", "192.0.1.254")});
+  edge.border.channel(1).mutable_counters().ports[under].flows_now.add(3);
+  send_check check;
+  check.slot = 300;
+  check.rloc = parse_ip("192.0.2.1").value();
+  for (check.sequence = 1; check.sequence <= 2; ++check.sequence)
+    edge.order(check);
+  CHECK(held.checks[300].sent.value() == 1);
+  CHECK(held.ports[under].flows_now.value() == 3);
+}
+
 TEST_CASE("a slot whose checks have come to another lcore says nothing of those that the former one missed") {
   lcore_bench edge{2};
   const auto count = [&](std::size_t lcore, std::uint64_t sent, std::uint64_t answered, std::uint64_t answers) {
