@@ -125,6 +125,12 @@ struct paths_in_use {
   std::set<model::path_id> paths;
 };
 
+/// Path keeper → itself, and → VNF host: the instances that have arms here; answered with instances_here.
+struct which_instances {};
+struct instances_here {
+  std::set<std::string> names;
+};
+
 /// Path keeper → VNF monitors: a new keeper does not know how the instances are; say it again.
 struct keeper_started {};
 
@@ -215,6 +221,8 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::erasures_due)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::left_rows_due)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::which_paths)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::paths_in_use)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::which_instances)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::instances_here)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::keeper_started)
 /// VNF monitor and link prober → switch agent.
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::dataplane::send_check)

@@ -27,6 +27,8 @@ constexpr int most_changes_of_a_path = 3;
 constexpr std::chrono::milliseconds changes_period{500};
 /// The switch agent answers between two bursts of events.
 constexpr std::chrono::milliseconds agent_timeout{1000};
+/// A monitor has spoken by then, or a MANO has had the instance made again, as a rule.
+constexpr std::chrono::seconds missing_after{1};
 /// As often as digests change.
 constexpr std::chrono::seconds scaling_period{1};
 /// Rates of shorter ones say little.
@@ -68,6 +70,7 @@ caf::behavior path_keeper::make_behavior() {
         if (std::ranges::any_of(std::exchange(changed_lately_, {}), has_waited))
           apply(steering_.repairs(), repaired_);
       },
+      [this](which_instances) { look_for_missing(); },
       [this](runtime::sweep_atom) { ask_for_instances(); },
   }
       .or_else(store_.handler());
@@ -78,7 +81,10 @@ void path_keeper::watch_global_state() {
   (void)store_.watch(store::table::instances, "", [this](const watch_event& event) {
     if (!is_change(event))
       return;
-    steering_.update(event.entry.key, value_of<model::vnf_instance>(event));
+    auto instance = value_of<model::vnf_instance>(event);
+    if (instance && instance->node == settings_.node)
+      look_for_missing_later();
+    steering_.update(event.entry.key, std::move(instance));
     mark_stale(); // one that takes no more flows gives away its paths
   });
   (void)store_.watch(store::table::paths, "", [this](const watch_event& event) { follow_path(event); });
@@ -153,6 +159,29 @@ void path_keeper::stand_in() {
             apply(steering_.repairs(), repaired_);
           },
           [this](const caf::error& error) { note_error("the paths in use: " + runtime::describe(error)); });
+}
+
+void path_keeper::look_for_missing_later() {
+  if (!std::exchange(looks_for_missing_, true))
+    delayed_send(this, missing_after, which_instances{});
+}
+
+void path_keeper::look_for_missing() {
+  looks_for_missing_ = false;
+  if (steering_.unheard_of(settings_.node).empty())
+    return;
+  look_for_missing_later();
+  if (const auto host = directory_->find(edge_names::vnf_host(settings_.node)))
+    request(host, missing_after, which_instances{})
+        .then(
+            [this](const instances_here& there) {
+              for (const auto& instance : steering_.unheard_of(settings_.node))
+                if (!there.names.contains(instance.name)) {
+                  steering_.turned(instance, false);
+                  mark_stale();
+                }
+            },
+            [](const caf::error&) {});
 }
 
 /// Whoever is first: the others come to the same number, and lose.

@@ -53,6 +53,9 @@ private:
   void mark_stale();
   /// Repairs the paths this edge uses in the place of edges that do not answer.
   void stand_in();
+  /// An instance that is not there, as after a reboot, has no monitor to say that it is down.
+  void look_for_missing();
+  void look_for_missing_later();
   void apply(std::vector<path_steering::change> changes, std::uint64_t& counted);
   void settle(const path_steering::change& wanted, const store::op_result& result);
   void measure_paths();
@@ -76,7 +79,7 @@ private:
   std::array<std::uint64_t, dataplane::max_path_accounts> packets_{};
   std::array<double, dataplane::max_path_accounts> rates_{};
   std::chrono::steady_clock::time_point measured_;
-  bool stale_ = false;
+  bool stale_ = false, looks_for_missing_ = false;
   std::uint64_t repaired_ = 0, balanced_ = 0, adopted_ = 0, failures_ = 0;
 };
 

@@ -292,6 +292,14 @@ std::vector<path_steering::change> path_steering::balance(const std::string& vnf
   return out;
 }
 
+std::vector<model::vnf_instance> path_steering::unheard_of(const std::string& node) const {
+  std::vector<model::vnf_instance> out;
+  for (const auto& [name, instance] : instances_)
+    if (instance.node == node && !here_.contains(name))
+      out.push_back(instance);
+  return out;
+}
+
 std::set<std::string> path_steering::classes() const {
   std::set<std::string> out;
   for (const auto& [name, service] : services_)

@@ -71,6 +71,8 @@ public:
 
   /// Classes whose digests are needed: also those that no service has any more, as paths may still cross them.
   [[nodiscard]] std::set<std::string> classes() const;
+  /// The instances that should be at `node`, and of which it was not said how they have turned.
+  [[nodiscard]] std::vector<model::vnf_instance> unheard_of(const std::string& node) const;
   [[nodiscard]] std::size_t paths() const noexcept { return paths_.size(); }
   /// Whether repairs() may have something to say of it.
   [[nodiscard]] bool is_amiss(const model::service_path& path) const;

@@ -124,6 +124,13 @@ caf::behavior vnf_host::make_behavior() {
         return on_request(message);
       },
       [this](const agent_started&) { open_again(); },
+      [this](which_instances) {
+        instances_here out;
+        for (const auto& [name, entry] : hosted_)
+          if (entry.in.id != dataplane::no_port)
+            out.names.insert(name);
+        return out;
+      },
       [this](runtime::tick_atom) { look(); },
   }
       .or_else(store_.handler());
@@ -223,7 +230,7 @@ void vnf_host::open_arms(const std::string& name, started_vnf started, const rep
   tell_agent(name, !moves_here || entry.health.protocol == 0, promise);
 }
 
-void vnf_host::tell_agent(const std::string& name, bool serves, reply_promise promise) {
+void vnf_host::tell_agent(const std::string& name, bool serves, reply_promise promise, int attempts) {
   const auto& entry = hosted_.at(name);
   const auto agent = directory_->find(edge_names::switch_agent(settings_.node));
   if (!agent)
@@ -242,7 +249,14 @@ void vnf_host::tell_agent(const std::string& name, bool serves, reply_promise pr
             watch_instance(running);
             tell(promise, {running.instance, {}});
           },
-          [this, name, promise](const caf::error& error) mutable { not_opened(name, error, promise); });
+          [this, name, serves, promise, attempts](const caf::error& error) mutable {
+            // Functions are started when there is much to do.
+            const bool is_busy = runtime::as_transport_error(error) == runtime::transport_errc::overloaded;
+            if (!is_busy || !promise.pending() || attempts >= open_timeout / look_pause)
+              return not_opened(name, error, promise);
+            opening_[name] = {promise, serves, attempts + 1};
+            look_later();
+          });
 }
 
 /// Nobody has ordered one that goes on from before the start, and it knows its connections: it is kept unless its
@@ -364,6 +378,8 @@ void vnf_host::look_later() {
 
 void vnf_host::look() {
   will_look_ = false;
+  for (const auto& [name, its] : std::exchange(opening_, {}))
+    tell_agent(name, its.serves, its.promise, its.attempts);
   look_at_warming();
   look_at_leaving();
   for (const auto& name : std::exchange(unopened_, {}))
@@ -476,6 +492,8 @@ dataplane::port_id vnf_host::free_port(std::size_t offset) const {
 
 void vnf_host::on_exit() {
   const model::lifecycle_reply gone{std::nullopt, "its host has ended"};
+  for (auto& [name, its] : std::exchange(opening_, {}))
+    tell(its.promise, gone);
   for (auto& [name, its] : std::exchange(warming_, {}))
     tell(its.promise, gone);
   for (auto& [name, its] : std::exchange(leaving_, {}))

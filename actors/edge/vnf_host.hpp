@@ -107,13 +107,20 @@ private:
     std::chrono::steady_clock::time_point until{};
   };
 
+  /// One whose arms the switch was too busy to take.
+  struct opening {
+    reply_promise promise;
+    bool serves = false;
+    int attempts = 0;
+  };
+
   caf::result<runtime::wire_message> on_request(const runtime::wire_message& message);
   void instantiate(const model::instantiate_request& wanted, reply_promise promise);
   void enter(const model::vnf_instance& instance, const model::vnf_class& vnf_class);
   /// @param promise not pending where nobody has asked.
   void open_arms(const std::string& name, started_vnf started, const reply_promise& promise);
   /// @param serves false: paths go on leading to where its row says.
-  void tell_agent(const std::string& name, bool serves, reply_promise promise);
+  void tell_agent(const std::string& name, bool serves, reply_promise promise, int attempts = 0);
   void not_opened(const std::string& name, const caf::error& why, const reply_promise& promise);
   /// Tells a new switch agent of the arms the switch already has, until it has heard.
   void open_again();
@@ -145,6 +152,7 @@ private:
   hosted_instances& hosted_ = *kept_;
   caf::actor driver_actor_;
   actor_store store_;
+  std::map<std::string, opening> opening_;
   std::map<std::string, warm_up> warming_;
   std::map<std::string, departure> leaving_;
   /// Once for each order that the driver has to stop it.

@@ -57,8 +57,10 @@ caf::behavior mano_actor::make_behavior() {
         away_since_.erase(node);
         // It may have been restarted and lost its instances: what runs is confirmed, what does not is made.
         for (auto& [name, known] : instances_)
-          if (known.row.node == node)
+          if (known.row.node == node) {
             known.is_confirmed = false;
+            known.report_due = clock().now();
+          }
       },
       [this](runtime::peer_down_atom, const std::string& node, const std::string&) {
         away_since_.try_emplace(node, clock().now());
@@ -135,6 +137,8 @@ void mano_actor::follow_instance(const watch_event& event) {
   // What this actor wrote itself may be ahead of the watch.
   if (event.entry.version <= known.version)
     return;
+  if (known.version == 0)
+    known.report_due = clock().now();
   if (known.row.phase != row->phase)
     known.changed_at = clock().now();
   known.row = std::move(*row);
@@ -149,6 +153,8 @@ void mano_actor::follow_status(const watch_event& event) {
   if (!status) {
     // Its edge's lease ended: that says something of the edge, not of the instance.
     seen_.erase(name);
+    if (const auto known = instances_.find(name); known != instances_.end())
+      known->second.report_due = clock().now();
     return;
   }
   const auto now = clock().now();
@@ -210,8 +216,11 @@ bool mano_actor::is_quiet(const known_instance& of) const {
   const auto last = std::max(of.changed_at, known == nullptr ? time_point{} : known->used_at);
   if (clock().now() - last < quiet_report_time)
     return false;
-  if (const auto* vnf_class = find_class(of.row.vnf_class); vnf_class == nullptr || vnf_class->stateful)
-    return flows_of(of.row.name) == 0;
+  if (const auto* vnf_class = find_class(of.row.vnf_class); vnf_class == nullptr || vnf_class->stateful) {
+    const bool has_never_run = of.row.recipe == 0;
+    return known != nullptr ? known->status.flows == 0
+                            : has_never_run || clock().now() - of.report_due >= settings_.report_patience;
+  }
   return std::none_of(paths_.begin(), paths_.end(), [&](const auto& entry) {
     const auto& chain = entry.second.instances;
     return std::find(chain.begin(), chain.end(), of.row.name) != chain.end();
@@ -284,6 +293,7 @@ void mano_actor::look() {
   if (clock().now() - scaled_at_ < scaling_period)
     return;
   scaled_at_ = clock().now();
+  erase_stale_reports();
   std::set<std::string> rewriting;
   for (const auto& [name, known] : instances_)
     if (const auto* of = find_class(known.row.vnf_class); of != nullptr && of->rewrites)
@@ -292,6 +302,14 @@ void mano_actor::look() {
   for (const auto& [name, vnf_class] : classes_)
     if (vnf_class.scale)
       scale(vnf_class);
+}
+
+/// That of an instance which has ended goes with its row. But writes of table status are not repeated, and the
+/// monitor's last one may come later: it would stay for as long as that edge runs.
+void mano_actor::erase_stale_reports() {
+  for (const auto& [name, known] : seen_)
+    if (!instances_.contains(name))
+      store_.erase(store::table::status, model::keys::status(known.status.vnf_class, name), [](const auto&) {});
 }
 
 void mano_actor::seed() {

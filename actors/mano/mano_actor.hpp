@@ -52,6 +52,8 @@ struct mano_settings {
   std::chrono::milliseconds heal_after{2000};
   /// Instances of a node that is away for so long are replaced elsewhere, as far as their class has a scale.
   std::chrono::milliseconds node_patience{10'000};
+  /// An instance of which nothing is reported may have flows for so long: its edge may be cut off from the store only.
+  std::chrono::milliseconds report_patience{30'000};
   path_collector_settings paths{};
 };
 
@@ -70,6 +72,8 @@ private:
     store::revision version = 0;
     /// When its phase changed.
     time_point changed_at{};
+    /// From when on a report is missed, if there is none.
+    time_point report_due{};
     /// Its node has said, since it is there, that the instance runs.
     bool is_confirmed = false;
     /// A step is under way.
@@ -107,11 +111,13 @@ private:
   [[nodiscard]] bool is_dead(const known_instance& of) const;
   [[nodiscard]] bool is_quiet(const known_instance& of) const;
   [[nodiscard]] bool is_overdue(const known_instance& of) const;
-  /// Another one takes its flows, and none is being made anew.
+  /// It has flows, and no other one of its class would take new ones.
   [[nodiscard]] bool is_needed(const known_instance& of) const;
+  /// Another one takes its flows, and none is being made anew.
   [[nodiscard]] bool is_replaceable(const known_instance& of) const;
   [[nodiscard]] const seen_instance* seen(const std::string& instance) const;
   [[nodiscard]] std::uint64_t flows_of(const std::string& instance) const;
+  void erase_stale_reports();
   void seed();
   void write_seed(std::size_t from, store::batch rows);
 

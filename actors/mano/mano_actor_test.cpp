@@ -329,7 +329,7 @@ TEST_CASE("two edges whose instances fail together do not pass a path back and f
   CHECK(world.path(0x10) == std::vector<std::string>{"fw-2"});
 }
 
-TEST_CASE("an instance that waits to be replaced takes flows again when the other one of its class ends") {
+TEST_CASE("an instance that waits to be replaced takes flows again when the other one of its class ends or is away") {
   mano_world world;
   (void)world.add_mano("a", two_firewalls());
   for (auto& [name, edge] : world.edges)
@@ -342,7 +342,51 @@ TEST_CASE("an instance that waits to be replaced takes flows again when the othe
   world.pass(5s);
   const auto serving = world.candidates("firewall");
   REQUIRE(serving.size() == 1);
-  world.edit(serving[0], [](auto& row) { row.phase = model::instance_phase::ending; });
-  world.pass(5s);
+  SECTION("it ends") {
+    world.edit(serving[0], [](auto& row) { row.phase = model::instance_phase::ending; });
+    world.pass(5s);
+  }
+  SECTION("its node is away") {
+    world.simulation.network().partition({{world.instance(serving[0]).node}, {"a", "s1"}});
+    world.pass(20s);
+  }
   CHECK(world.candidates("firewall") == names{serving[0] == "fw-1" ? "fw-2" : "fw-1"});
+}
+
+TEST_CASE("paths leave an instance that should be at an edge and is not") {
+  mano_world world;
+  auto settings = two_optimisers();
+  settings.instances.pop_back();
+  (void)world.add_mano("a", settings);
+  world.pass(4s);
+  // As a reboot of dc2 leaves it: a row, and no function. Nobody makes one that is to end.
+  model::vnf_instance lost{"fw-2", "firewall", "dc2", mano_world::rloc_of(2)};
+  lost.phase = model::instance_phase::ending;
+  world.put_path(0x10, {"fw-2"});
+  REQUIRE(world.execute(store::put_op{store::table::instances, "fw-2", model::encode(lost), 0}).ok());
+  world.pass(10s);
+  CHECK(world.path(0x10) == names{"fw-1"});
+  CHECK(world.instance("fw-2").name.empty());
+}
+
+TEST_CASE("an instance that waits for its flows is not taken for quiet when its edge loses its lease") {
+  mano_world world;
+  (void)world.add_mano("a", two_firewalls());
+  world.edges.at("dc1").fast_path.counters->ports[9].flows_now.set(1);
+  world.pass(8s);
+  world.edit("fw-1", [](auto& row) { row.next_node = "dc2"; });
+  world.pass(1s);
+  world.simulation.network().partition({{"dc1"}, {"a", "s1"}});
+  world.pass(25s);
+  REQUIRE_FALSE(world.read<model::instance_status>(store::table::status, "firewall/fw-1"));
+  CHECK(world.instance("fw-1").phase == model::instance_phase::draining);
+  SECTION("the edge comes back") {
+    world.simulation.network().heal();
+    world.pass(60s);
+    CHECK(world.instance("fw-1").phase == model::instance_phase::draining);
+  }
+  SECTION("it does not") {
+    world.pass(20s);
+    CHECK(world.instance("fw-1").node == "dc2");
+  }
 }

@@ -216,6 +216,32 @@ TEST_CASE("what a move has made goes when the move is called off") {
   CHECK(status().has_value() == !home.empty());
 }
 
+TEST_CASE("a function that has just been made waits for a switch that is busy") {
+  mano_world world;
+  auto& edge = world.edges.at("dc1");
+  edge.fast_path.is_busy = true;
+  (void)world.add_mano("a", one_movable_firewall());
+  world.pass(5s);
+  CHECK(edge.driver->running.contains("fw-1"));
+  edge.fast_path.is_busy = false;
+  world.pass(300ms);
+  CHECK(world.instance("fw-1").takes_flows());
+}
+
+TEST_CASE("a report that outlives its instance goes, too") {
+  mano_world world;
+  (void)world.add_mano("a", one_movable_firewall());
+  world.pass(4s);
+  const auto status = [&] { return world.read<model::instance_status>(store::table::status, "firewall/fw-1"); };
+  const auto last = status().value();
+  world.edit("fw-1", [](auto& row) { row.phase = model::instance_phase::ending; });
+  world.pass(10s);
+  REQUIRE(world.instance("fw-1").name.empty());
+  REQUIRE(world.execute(store::put_op{store::table::status, "firewall/fw-1", model::encode(last), 0}).ok());
+  world.pass(2s);
+  CHECK_FALSE(status());
+}
+
 TEST_CASE("a function that is slow to begin gets its flows when packets come through it") {
   mano_world world{{"dc1", "dc2"}, true};
   (void)world.add_mano("a", one_movable_firewall());
