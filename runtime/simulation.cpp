@@ -13,6 +13,7 @@ simulation::simulation(std::optional<std::uint64_t> seed)
 }
 
 simulation::~simulation() {
+  release_all();
   for (const auto& actor : owned_)
     caf::anon_send_exit(actor, caf::exit_reason::kill);
   owned_.clear();
@@ -48,8 +49,22 @@ void simulation::tell(const transport& from, const address& to, const wire_messa
   system_.spawn([=](caf::event_based_actor* self) { runtime::cast(self, from, to, message); });
 }
 
+void simulation::release_all() {
+  held_.clear();
+  for (auto* job : std::exchange(waiting_, {}))
+    scheduler_.jobs.push_back(job);
+}
+
 bool simulation::step() {
   auto& jobs = scheduler_.jobs;
+  if (!held_.empty())
+    std::erase_if(jobs, [this](caf::resumable* job) {
+      const auto* actor = dynamic_cast<const caf::abstract_actor*>(job);
+      const bool is_held = actor != nullptr && held_.contains(actor->id());
+      if (is_held)
+        waiting_.push_back(job);
+      return is_held;
+    });
   if (random_ && jobs.size() > 1)
     std::swap(jobs.front(), jobs[(*random_)() % jobs.size()]);
   return scheduler_.try_run_once();

@@ -23,6 +23,7 @@
 #include <memory>
 #include <optional>
 #include <random>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -62,6 +63,10 @@ public:
                                              std::chrono::milliseconds timeout = default_timeout);
   void tell(const transport& from, const address& to, const wire_message& message);
 
+  /// Until release_all() it handles nothing and its mailbox fills, as when it is busy or its thread is not run.
+  void hold_back(caf::actor_id actor) { held_.insert(actor); }
+  void release_all();
+
   /// Handles one message of one actor; false when there is none.
   bool step();
   /// Until no actor has a message; time stands still. @return messages handled, at most `limit`.
@@ -77,6 +82,9 @@ private:
   std::optional<std::mt19937_64> random_;
   in_memory_network network_;
   std::vector<caf::actor> owned_;
+  std::set<caf::actor_id> held_;
+  /// Those of them that have a message.
+  std::vector<caf::resumable*> waiting_;
 };
 
 } // namespace glocal::runtime

@@ -2,6 +2,7 @@
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
 #include "base/log.hpp"
+#include "tests/edges/drawn_cluster.hpp"
 #include "tests/edges/story.hpp"
 
 #include <catch2/catch.hpp>
@@ -17,22 +18,24 @@ namespace {
 namespace names = actors::edge_names;
 using stage = connection::phase;
 
+template <class Value>
+std::vector<Value> rows_of(simulated_cluster& cluster, store::table table) {
+  std::vector<Value> out;
+  const auto rows = cluster.scan(table).value();
+  for (const auto& row : rows)
+    out.push_back(model::decode<Value>(row.value).value());
+  return out;
+}
+
 /// For a replay: where all is, and why packets are dropped just now.
 void tell_state(story& it) {
   auto& cluster = it.cluster;
-  const auto each_row = [&]<class Value>(store::table table, std::function<std::string(const Value&)> text) {
-    for (const auto& row : cluster.scan(table).value_or(std::vector<store::entry>{}))
-      spdlog::debug("{}: {}", store::name(table), text(model::decode<Value>(row.value).value()));
-  };
-  each_row.operator()<model::vnf_instance>(store::table::instances, [](const auto& row) {
-    return fmt::format("{} {} at {}, next '{}'", row.name, to_string(row.phase), row.node, row.next_node);
-  });
-  each_row.operator()<model::service_path>(store::table::paths, [](const auto& row) {
-    return fmt::format("{:06x} {}", row.id, fmt::join(row.instances, " "));
-  });
-  each_row.operator()<model::flow_record>(store::table::flows, [](const auto& row) {
-    return fmt::format("{} of {} on {:06x}", to_string(row.forward), row.initiator, row.path);
-  });
+  for (const auto& row : rows_of<model::vnf_instance>(cluster, store::table::instances))
+    spdlog::debug("instances: {} {} at {}, next '{}'", row.name, to_string(row.phase), row.node, row.next_node);
+  for (const auto& row : rows_of<model::service_path>(cluster, store::table::paths))
+    spdlog::debug("paths: {:06x} {}", row.id, fmt::join(row.instances, " "));
+  for (const auto& row : rows_of<model::flow_record>(cluster, store::table::flows))
+    spdlog::debug("flows: {} of {} on {:06x}", to_string(row.forward), row.initiator, row.path);
   std::map<std::string, std::uint64_t> drops;
   for (const bool is_after : {false, true}) {
     it.pass(is_after ? 1s : 0s);
@@ -55,8 +58,10 @@ void check_connections(story& it) {
     if (each.is == stage::over)
       continue;
     REQUIRE(cluster.now() - each.answered < 2s);
-    const auto row =
-        cluster.execute(store::get_op{store::table::flows, model::keys::flow(0, each.tuple)}).value().found;
+    if (each.may_pass)
+      continue;
+    const auto key = model::keys::flow(cluster.config.services.front().tenant, each.tuple);
+    const auto row = cluster.execute(store::get_op{store::table::flows, key}).value().found;
     REQUIRE(row);
     const auto& edge = it.users.hosts[each.client].edge;
     const auto record = model::decode<model::flow_record>(row->value).value();
@@ -66,18 +71,15 @@ void check_connections(story& it) {
     REQUIRE(path);
     const auto instances = model::decode<model::service_path>(path->value).value().instances;
     REQUIRE_THAT(instances, Catch::Contains(each.instances));
-    if (it.users.chains.at(each.service).size() == 1) // else nobody knows which class it has gone past
+    if (it.users.services.at(each.service).size() == 1) // else nobody knows which class it has gone past
       REQUIRE_THAT(instances, !Catch::VectorContains(std::string{model::bypassed}));
     it.pass(0ms);
   }
 }
 
 void check_nothing_is_left(simulated_cluster& cluster) {
-  const auto rows = cluster.scan(store::table::flows).value();
-  for (const auto& row : rows) {
-    const auto record = model::decode<model::flow_record>(row.value).value();
-    FAIL("a row of " << record.initiator << " is left: " << to_string(record.forward));
-  }
+  for (const auto& row : rows_of<model::flow_record>(cluster, store::table::flows))
+    FAIL("a row of " << row.initiator << " is left: " << to_string(row.forward));
   for (const auto& edge : all_edges) {
     INFO(edge);
     const auto& counted = cluster.counters_of(edge);
@@ -101,6 +103,60 @@ void check_nothing_is_left(simulated_cluster& cluster) {
   }
 }
 
+/// No order is half done, and rows, reports and digests tell of the functions that are there, and of no others.
+void check_instances(simulated_cluster& cluster) {
+  std::set<std::string> all, serving, placed;
+  // One that is drained is not healed before it is taken back.
+  const auto is_spent = [&](const model::vnf_instance& row) {
+    return !row.takes_flows() && !cluster.machines.at(row.node).functions->alive(row.name);
+  };
+  for (const auto& row : rows_of<model::vnf_instance>(cluster, store::table::instances)) {
+    INFO(row.name << " is " << to_string(row.phase));
+    REQUIRE((row.takes_flows() || row.phase == model::instance_phase::drained));
+    REQUIRE(row.next_node.empty());
+    REQUIRE(row.former_nodes.empty());
+    all.insert(row.name + (is_spent(row) ? " is down" : ""));
+    placed.insert(row.name + " at " + row.node);
+    if (row.takes_flows())
+      serving.insert(row.name + " at " + row.node);
+  }
+  std::set<std::string> running, watched, reported, offered;
+  for (const auto& edge : all_edges) {
+    const auto& machine = cluster.machines.at(edge);
+    for (const auto& [name, function] : machine.functions->running)
+      running.insert(name + " at " + edge);
+    const auto monitors = names::vnf_monitor(edge, "");
+    for (const auto& [name, actor] : machine.transport.directory->entries())
+      if (name.starts_with(monitors))
+        watched.insert(name.substr(monitors.size()) + " at " + edge);
+    INFO(edge);
+    REQUIRE(cluster.state_of(edge, names::switch_agent(edge))["instances_here"] ==
+            std::to_string(machine.functions->running.size()));
+  }
+  for (const auto& row : rows_of<model::instance_status>(cluster, store::table::status))
+    reported.insert(row.instance + (!row.healthy ? " is down" : row.flows > 0 ? " has flows" : ""));
+  for (const auto& row : rows_of<model::class_digest>(cluster, store::table::digests))
+    for (const auto& candidate : row.candidates)
+      offered.insert(candidate.instance + " at " + candidate.node);
+  REQUIRE(running == placed);
+  REQUIRE(watched == placed);
+  REQUIRE(reported == all);
+  REQUIRE(offered == serving);
+}
+
+/// All edges hear each other, and no actor was sent what it does not understand.
+void check_actors(simulated_cluster& cluster) {
+  for (const auto& edge : all_edges)
+    for (const auto& [other, state] : cluster.state_of(edge, names::link_prober(edge))) {
+      INFO("from " << edge << " to " << other << ": " << state);
+      REQUIRE((other == "links" || state.ends_with(" 0 % lost")));
+    }
+  for (const auto& record : cluster.simulation.observatory().snapshot()) {
+    INFO(record.name << ": " << record.last_error);
+    REQUIRE(record.unhandled == 0);
+  }
+}
+
 } // namespace
 
 TEST_CASE("whatever befalls the edges, flows keep to their chains, go on afterwards, and leave nothing behind") {
@@ -109,7 +165,7 @@ TEST_CASE("whatever befalls the edges, flows keep to their chains, go on afterwa
   INFO("replay: GLOCAL_SEED=" << seed << " edges_test");
   spdlog::set_level(given != nullptr ? spdlog::level::debug : spdlog::level::off);
   story it{seed};
-  for (int i = 0; i < 40; ++i)
+  for (int i = 0; i < 50; ++i)
     it.step();
   it.mend();
   for (auto& each : it.users.connections) {
@@ -134,4 +190,6 @@ TEST_CASE("whatever befalls the edges, flows keep to their chains, go on afterwa
   it.pass(it.cluster.config.flow.established_timeout + 2 * it.cluster.config.flow.idle_timeout);
   REQUIRE(it.users.wrongs == std::vector<std::string>{});
   check_nothing_is_left(it.cluster);
+  check_instances(it.cluster);
+  check_actors(it.cluster);
 }

@@ -26,7 +26,7 @@ namespace {
 /// One look at all clocks.
 constexpr auto stride = 10ms;
 /// Of what causes each other while time stands still.
-constexpr std::size_t most_rounds = 100'000;
+constexpr std::size_t most_rounds = 100'000, most_messages = 200'000;
 constexpr std::string_view operator_node = "operator";
 
 /// Does one thing with the store.
@@ -64,6 +64,8 @@ Answer await(simulated_cluster& cluster, const caf::actor& client, Ask ask) {
 expected<actors::started_vnf, std::string> lasting_functions::start(const model::vnf_instance& instance,
                                                                     const model::vnf_class& vnf_class) {
   running.erase(instance.name);
+  if (is_broken)
+    return unexpected{std::string{"its set-up has failed"}};
   std::uint32_t number = 0;
   while (std::ranges::any_of(running, [&](const auto& other) { return other.second.arms.number == number; }))
     ++number;
@@ -86,7 +88,7 @@ std::vector<actors::surviving_vnf> lasting_functions::take_survivors() {
 
 expected<std::string, std::string> lasting_functions::run(const std::string& instance, const std::string& command,
                                                           const std::string& input) {
-  if (!alive(instance))
+  if (is_broken || !alive(instance))
     return unexpected{instance + " does not run"};
   auto& memory = running.at(instance).memory;
   return command == "export" ? memory : memory = input;
@@ -151,9 +153,8 @@ struct simulated_cluster::fast_path final : node::replayed_border {
   std::vector<std::unique_ptr<dataplane::edge_switch>> lcores;
 };
 
-simulated_cluster::simulated_cluster(node::cluster_config of, dataplane::lcore_channel::sizes rings, std::uint64_t seed,
-                                     surroundings& around)
-    : config{std::move(of)}, rings_{rings}, around_{around}, directory_{std::filesystem::temp_directory_path() /
+simulated_cluster::simulated_cluster(node::cluster_config of, tuning tuned, std::uint64_t seed, surroundings& around)
+    : config{std::move(of)}, tuned_{tuned}, around_{around}, directory_{std::filesystem::temp_directory_path() /
                                                                         ("glocal-edges-" + std::to_string(::getpid()))},
       simulation{seed} {
   std::filesystem::remove_all(directory_);
@@ -197,7 +198,7 @@ void simulated_cluster::start(const std::string& name) {
     tables.hash_key = 1;
     tables.file.path = directory_ / (name + ".flows");
     std::filesystem::create_directory(tables.file.path);
-    it.edge = std::make_shared<fast_path>(it, tables, rings_, now_ns());
+    it.edge = std::make_shared<fast_path>(it, tables, tuned_.rings, now_ns());
     it.functions->have_survived = true;
   }
   runtime::supervisor_options whole;
@@ -242,22 +243,25 @@ std::vector<runtime::child_spec> simulated_cluster::children_of(machine& it) {
     });
   }
   if (self.has(node::role::edge)) {
-    add(actors::store_cache_name, [client](caf::local_actor& parent) {
-      return parent.spawn<actors::store_cache>(store::cache_options{}, client());
-    });
-    const node::edge_surroundings here{
-        .config = config,
-        .self = self,
-        .fast_path = *it.edge,
-        .ports = node::edge_ports_of(config, self),
-        .driver = it.functions,
-        .lease = lease_of(self.name),
-        .client = [&it] { return it.transport.directory->find(actors::store_cache_name); },
-        .uncached_client = client,
-        .directory = it.transport.directory,
-        .traces = std::make_shared<actors::trace_book>(),
-        .tags = std::make_shared<actors::path_tags>(directory_ / (self.name + ".tags")),
-        .detached_driver = false};
+    const bool has_cache = config.store.cache_entries != 0;
+    if (has_cache)
+      add(actors::store_cache_name, [this, client](caf::local_actor& parent) {
+        return parent.spawn<actors::store_cache>(
+            store::cache_options{config.store.cache_entries, config.store.cache_bytes}, client());
+      });
+    const auto front = has_cache ? actors::store_cache_name : actors::store_client_name;
+    const node::edge_surroundings here{.config = config,
+                                       .self = self,
+                                       .fast_path = *it.edge,
+                                       .ports = node::edge_ports_of(config, self),
+                                       .driver = it.functions,
+                                       .lease = lease_of(self.name),
+                                       .client = [&it, front] { return it.transport.directory->find(front); },
+                                       .uncached_client = client,
+                                       .directory = it.transport.directory,
+                                       .traces = std::make_shared<actors::trace_book>(),
+                                       .tags = std::make_shared<actors::path_tags>(directory_ / (self.name + ".tags")),
+                                       .detached_driver = false};
     add("edge/" + self.name, [here](caf::local_actor& parent) {
       return parent.spawn<runtime::supervisor>("edge/" + here.self.name, runtime::supervisor_options{},
                                                node::edge_children(here), here.directory);
@@ -267,6 +271,7 @@ std::vector<runtime::child_spec> simulated_cluster::children_of(machine& it) {
     add("mano", [this, &it, client](caf::local_actor& parent) {
       auto settings = node::mano_settings_of(config);
       settings.lease = hash_text("mano", lease_of(it.config->name)) | 1;
+      settings.paths = tuned_.paths;
       return parent.spawn<actors::mano_actor>(std::move(settings), it.transport, client());
     });
   return children;
@@ -276,6 +281,7 @@ void simulated_cluster::kill(const std::string& name) {
   auto& it = machines.at(name);
   if (!it.top)
     return;
+  simulation.release_all(); // or they would not end
   simulation.run();
   caf::anon_send_exit(it.transport.router, caf::exit_reason::user_shutdown); // its connections break
   simulation.run();
@@ -373,7 +379,10 @@ void simulated_cluster::settle() {
         arrive(std::move(each));
         ++happened;
       }
-    happened += simulation.run();
+    const auto handled = simulation.run(most_messages);
+    if (handled == most_messages)
+      throw std::logic_error{"the actors do not come to rest"};
+    happened += handled;
   }
 }
 
@@ -397,11 +406,20 @@ void simulated_cluster::arrive(frame_on_wire one) {
   carry(*one.to);
 }
 
+void simulated_cluster::carry_in_underlay(const machine& from, const ip_address& destination, const bytes& frame) {
+  for (auto& [name, to] : machines)
+    if (to.edge && !to.unplugged.contains(destination))
+      for (const auto& [id, port] : to.edge->ports())
+        if (port.kind == port_kind::underlay && port.addresses.front().address == destination)
+          wires_.push_back({&to, port.name, frame, now() + (from.delay ? from.delay() : 0ms)});
+}
+
 /// What its switch has just sent.
 void simulated_cluster::carry(machine& from) {
   for (auto& sent : pool_.take_sent()) {
     const auto* port = from.edge->find(sent.port);
-    if (port == nullptr || (port->kind == port_kind::underlay && from.is_unplugged))
+    if (port == nullptr ||
+        (port->kind == port_kind::underlay && from.unplugged.contains(port->addresses.front().address)))
       continue;
     dataplane::parsed_packet parsed;
     if (dataplane::parse(sent.frame, parsed))
@@ -412,9 +430,7 @@ void simulated_cluster::carry(machine& from) {
     } else if (port->kind == port_kind::attachment) {
       around_.receive(from.config->name, sent.frame);
     } else if (port->kind == port_kind::underlay) {
-      for (auto& [name, to] : machines)
-        if (to.edge && !to.is_unplugged && to.config->underlay->rloc.address == parsed.tuple.destination)
-          wires_.push_back({&to, "underlay", sent.frame, now() + (from.delay ? from.delay() : 0ms)});
+      carry_in_underlay(from, parsed.tuple.destination, sent.frame);
     } else if (const auto* function = from.edge->function_at(*port)) {
       if (auto back = around_.cross(*function, std::move(sent.frame)); !back.empty())
         wires_.push_back(

@@ -2,6 +2,7 @@
 // A cluster file's nodes in one thread and in virtual time: each edge with its real switch and all its actors, the
 // store, the MANO. Imagined are the wires, the disks, the register, and what is behind the edges' ports.
 
+#include "actors/mano/path_collector.hpp"
 #include "actors/store/actor_store.hpp"
 #include "actors/store/memory_storage.hpp"
 #include "actors/store/process_register.hpp"
@@ -42,6 +43,8 @@ public:
   std::size_t starts = 0;
   /// The edge's process has not asked for them yet.
   bool have_survived = false;
+  /// No function starts, and no command runs in one.
+  bool is_broken = false;
 };
 
 class simulated_cluster {
@@ -70,13 +73,21 @@ public:
     std::shared_ptr<fast_path> edge;
     /// Of each frame that it sends into the underlay; null: none.
     std::function<std::chrono::milliseconds()> delay;
-    /// Its underlay carries nothing; its agent is not woken; its switch takes no orders.
-    bool is_unplugged = false, is_agent_late = false, is_switch_late = false;
+    /// Its RLOCs whose wires carry nothing.
+    std::set<ip_address> unplugged;
+    /// Its agent is not woken; its switch takes no orders.
+    bool is_agent_late = false, is_switch_late = false;
   };
 
-  /// @param rings between each switch and its agent. @param seed says in which order actors run.
-  simulated_cluster(node::cluster_config config, dataplane::lcore_channel::sizes rings, std::uint64_t seed,
-                    surroundings& around);
+  /// What no cluster file says.
+  struct tuning {
+    /// Between each switch and its agent.
+    dataplane::lcore_channel::sizes rings{};
+    actors::path_collector_settings paths{};
+  };
+
+  /// @param seed says in which order actors run.
+  simulated_cluster(node::cluster_config config, tuning tuned, std::uint64_t seed, surroundings& around);
   ~simulated_cluster();
 
   void start(const std::string& name);
@@ -114,8 +125,9 @@ private:
   void settle();
   void arrive(frame_on_wire one);
   void carry(machine& from);
+  void carry_in_underlay(const machine& from, const ip_address& destination, const bytes& frame);
 
-  const dataplane::lcore_channel::sizes rings_;
+  const tuning tuned_;
   surroundings& around_;
   const std::filesystem::path directory_;
   std::shared_ptr<const store::hash_ring> ring_;

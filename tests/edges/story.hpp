@@ -3,12 +3,11 @@
 // ones meet, and many seeds have none that excuses a connection for changing its functions (swarm testing; Groce et
 // al., ISSTA 2012). All that happens is logged at level debug.
 
+#include "base/log.hpp"
 #include "tests/edges/traffic.hpp"
 #include "tests/sim/dice.hpp"
 
 namespace glocal::edges {
-
-inline const std::vector<std::string> all_edges{"a", "b", "dc", "net"};
 
 class story {
 public:
@@ -23,6 +22,15 @@ public:
   [[nodiscard]] bool forgets_flows() const;
 
 private:
+  /// What may be out, besides edges and instances: rows go with a lease, or are not written yet.
+  inline static const std::string rows = "rows";
+  [[nodiscard]] static std::string flows_of(const std::string& edge) { return "flows of " + edge; }
+  [[nodiscard]] static std::string rules_of(const std::string& service) { return "rules of " + service; }
+
+  template <class... Values>
+  void tell(fmt::format_string<Values...> what, Values&&... values) const {
+    spdlog::debug("{} ms: {}", cluster.now().count(), fmt::format(what, std::forward<Values>(values)...));
+  }
   void change_traffic();
   void excuse();
   /// Until all is mended.
@@ -32,29 +40,44 @@ private:
   template <class Value, class Edit>
   void edit(store::table table, const std::string& key, Edit change);
 
-  // The mishaps.
+  [[nodiscard]] const std::string& any_store();
+  /// Empty while it is not there.
+  [[nodiscard]] std::pair<std::string, caf::actor> any_actor(const std::string& node);
+
+  // mishaps.cpp
   void begin_many();
   void roam();
   void kill_actor();
+  void hold_actor();
+  void hold_driver();
   void cut_off();
+  void cut_link();
   void slow_down();
   void lengthen_wire();
   void be_late();
   void restart_edge();
   void stop_edge();
+  void reboot_edge();
   void stop_store();
+  void wipe_store();
   void unplug();
+  void unplug_one_way();
+  void break_driver();
   void break_function();
+  void drain_function();
   void move_function();
   void end_or_start_function();
   void change_class();
   void change_service();
   void add_or_remove_service();
+  void remove_service();
 
   sim::dice dice_;
   std::vector<void (story::*)()> mishaps_;
   std::chrono::milliseconds next_question_{0}, next_kill_{0};
   std::map<std::string, std::chrono::milliseconds> out_until_;
+  /// Services of the cluster file that are to be put back.
+  std::set<std::string> removed_;
 
 public:
   /// Hosts that may roam send a packet now and then.

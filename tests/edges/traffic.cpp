@@ -39,8 +39,23 @@ void traffic::talk() {
   }
 }
 
+std::set<std::vector<std::string>> traffic::chains_of(const connection& it) const {
+  std::set<std::vector<std::string>> out;
+  for (const auto& service : services.at(it.service)) {
+    auto chain = service.chain;
+    for (const auto& [first, count, when] : service.branches) // there is one at most
+      if (!when.front().source->contains(it.tuple.source))
+        chain.erase(chain.begin() + first, chain.begin() + first + count);
+    out.insert(std::move(chain));
+  }
+  if (it.may_pass)
+    out.emplace();
+  return out;
+}
+
 void traffic::announce(const host& who) const {
-  cluster->send(who.edge, dataplane::testing::packet_builder{}.ip(who.address, "192.0.2.1").udp(9, 9).build());
+  const auto* const nobody = parse_ip(who.address)->is_v4() ? "192.0.2.1" : "2001:db8:192::1";
+  cluster->send(who.edge, dataplane::testing::packet_builder{}.ip(who.address, nobody).udp(9, 9).build());
 }
 
 void traffic::send(const packet& what) {
@@ -82,7 +97,8 @@ bytes traffic::cross(const lasting_functions::function& function, bytes frame) {
                           function.vnf_class.when_down == model::fallback::pass});
   if (!function.vnf_class.rewrites)
     return frame;
-  const auto outside = "198.51.100." + std::to_string(function.instance.name.back());
+  const auto outside =
+      (parsed.tuple.source.is_v4() ? "198.51.100." : "2001:db8:198::") + std::to_string(function.instance.name.back());
   if (what.is_of_client)
     return frame_of(*number, outside, parsed.vlan);
   return to_string(parsed.tuple.destination) == outside
@@ -138,23 +154,23 @@ void traffic::judge(packet& arrived) {
   }
   if (std::ranges::any_of(it.instances, is_lost)) // it may have been overtaken by one that took the new way
     it.is_excused_until = std::max(it.is_excused_until, cluster->now());
-  const bool is_excused = it.is == phase::opening || it.is == phase::over || it.heard <= it.is_excused_until;
+  const bool is_excused =
+      it.is == phase::opening || it.is == phase::over || it.may_pass || it.heard <= it.is_excused_until;
   const auto& all = cluster->config.vnf_classes;
   // docs/cluster-file.md, "replies": one that has no row passes where no class is stateful. The way is still to be
   // chosen.
-  if (is_excused && !arrived.is_of_client && classes.empty())
+  const bool may_lack_row = is_excused && !arrived.is_of_client;
+  if (may_lack_row && classes.empty())
     it.is_excused_until = std::max(it.is_excused_until, cluster->now());
   const auto is_taken = [&](const std::vector<std::string>& chain) {
     auto needed = chain;
     std::erase_if(needed, [&](const auto& name) {
       const auto& its = *std::ranges::find(all, name, &model::vnf_class::name);
-      // docs/cluster-file.md, "replies": one that has no row passes where no class is stateful.
-      return its.when_down == model::fallback::pass ||
-             (is_excused && !arrived.is_of_client && chain.size() == 1 && !its.stateful);
+      return its.when_down == model::fallback::pass || (may_lack_row && chain.size() == 1 && !its.stateful);
     });
     return classes == chain || classes == needed;
   };
-  if (std::ranges::none_of(chains.at(it.service), is_taken))
+  if (std::ranges::none_of(chains_of(it), is_taken))
     note("crossed no chain of its service:" + way);
   if (const auto former = std::exchange(it.way, way); former != way && !is_excused)
     note("crossed" + way + " in place of" + former);

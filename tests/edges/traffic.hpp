@@ -28,6 +28,8 @@ struct connection {
   std::optional<std::chrono::milliseconds> roamed{};
   /// Until then it may get other instances.
   std::chrono::milliseconds is_excused_until{0};
+  /// It has lived while its service was gone, or let flows pass for want of the store.
+  bool may_pass = false;
 
   /// The classes that it has crossed and must, each with the memory of its function if it is stateful.
   std::string way{};
@@ -43,6 +45,8 @@ class traffic final : public simulated_cluster::surroundings {
 public:
   /// Of each connection that is not silent, one question.
   void talk();
+  /// Of class names: what it may have been given, by all that its service has been.
+  [[nodiscard]] std::set<std::vector<std::string>> chains_of(const connection& it) const;
   /// A packet of no service, by which its edge finds it.
   void announce(const host& who) const;
 
@@ -51,8 +55,8 @@ public:
 
   simulated_cluster* cluster = nullptr;
   std::vector<host> hosts;
-  /// By service, all that it has had, of class names.
-  std::map<std::string, std::set<std::vector<std::string>>> chains;
+  /// By name, all that each has been, and those that took its traffic.
+  std::map<std::string, std::vector<model::service>> services;
   std::vector<connection> connections;
   /// Whether an instance, or its edge, is out or was lately.
   std::function<bool(const std::string&)> is_lost;

@@ -1,0 +1,137 @@
+#include "tests/edges/drawn_cluster.hpp"
+
+#include "base/log.hpp"
+
+#include <stdexcept>
+
+namespace glocal::edges {
+
+namespace {
+
+/// The addresses of one IP version.
+struct family {
+  bool is_v4 = true;
+
+  [[nodiscard]] std::string address(std::string_view network, int subnet, int host) const {
+    return is_v4 ? fmt::format("{}.{}.0.{}", network, subnet, host)
+                 : fmt::format("2001:db8:{}:{}::{}", network, subnet, host);
+  }
+  /// As YAML has it.
+  [[nodiscard]] std::string sized(std::string_view network, int subnet, int host) const {
+    return fmt::format("'{}/{}'", address(network, subnet, host), is_v4 ? 24 : 64);
+  }
+};
+
+constexpr std::string_view subscribers = "10", internet = "203";
+
+std::string_view sometimes(sim::dice& dice, double chance, std::string_view text) {
+  return dice.chance(chance) ? text : std::string_view{};
+}
+
+std::string flow_text(sim::dice& dice, bool& has_entries_for_all) {
+  std::string out = "flow: {idle_timeout: 10s, established_timeout: 100s, closed_linger: 2s, ";
+  out += sometimes(dice, 0.05, "hard_timeout: 7s, ");
+  has_entries_for_all = !dice.chance(0.15);
+  out += has_entries_for_all ? "" : "exact_match: services, ";
+  return out + fmt::format("capacity: {}, paths: 4096, neighbours: 2048}}\n", dice.chance(0.1) ? 32 : enough_flows);
+}
+
+std::string classes_text(sim::dice& dice, int tenant) {
+  const auto common = fmt::format("setup: ['true'], tenants: [{}]", tenant);
+  const auto* const transfer = ", transfer: {export: export, import: import}";
+  auto out = fmt::format("vnf_classes:\n  - {{name: fw, {}{}}}\n", common, sometimes(dice, 0.7, transfer));
+  out += fmt::format("  - {{name: nat, {}{}, rewrites: true}}\n", common, transfer);
+  out += fmt::format("  - {{name: opt, {}, stateful: false{}", common, sometimes(dice, 0.3, ", when_down: pass"));
+  return out + fmt::format("{}}}\n", sometimes(dice, 0.3, ", capacity: 4, scale: {min: 2, max: 5}"));
+}
+
+std::string nodes_text(sim::dice& dice, family eids, int tenant) {
+  const family rlocs{dice.chance(0.8)};
+  const auto way = [&](std::string_view network, int number) {
+    return fmt::format("router: core, rloc: {}, gateway: '{}'", rlocs.sized(network, number, 2),
+                       rlocs.address(network, number, 1));
+  };
+  std::string out = "nodes:\n";
+  int number = 0;
+  for (const auto& edge : all_edges) {
+    ++number;
+    out += fmt::format("  - {{name: {}, roles: [edge], lcores: {}, control: '10.255.0.{}:7400', underlay: {{{}", edge,
+                       dice.chance(0.2) ? 2 : 1, number, way("172", number));
+    out += dice.chance(0.2) ? fmt::format(", also: [{{{}}}]}}", way("173", number)) : "}";
+    const auto attach = [&](const std::string& text) {
+      out += fmt::format(",\n     attachments: [{{name: hosts, interface: eth1, tenant: {}, {}}}]", tenant, text);
+    };
+    if (edge == "net")
+      attach(fmt::format("gateway: {}, prefixes: ['{}/0']", eids.sized(internet, 1, 1), eids.is_v4 ? "0.0.0.0" : "::"));
+    else if (edge != "dc")
+      attach(fmt::format("gateway: {}, roaming: [{}]", eids.sized(subscribers, number, 1),
+                         eids.sized(subscribers, 3 - number, 0)));
+    out += "}\n";
+  }
+  for (int store = 1, stores = dice.chance(0.3) ? 3 : 1; store <= stores; ++store)
+    out += fmt::format("  - {{name: s{0}, roles: [store, mano], control: '10.255.0.2{0}:7400'}}\n", store);
+  return out;
+}
+
+std::string service_text(sim::dice& dice, std::string_view protocol, family eids, int tenant, bool may_pass) {
+  auto chain = draw_chain(dice);
+  if (chain.size() > 1 && dice.chance(0.3)) {
+    auto& branch = chain[dice.below(chain.size())];
+    branch = fmt::format("{{when: [{{source: {}}}], classes: {}}}", eids.sized(subscribers, 1, 0), branch);
+  }
+  auto policy = any<std::string>(dice, {"least-loaded", "round-robin", "consistent", "locality", "lowest-latency"});
+  policy += sometimes(dice, 0.2, ", reuse: {by: source}");
+  return fmt::format("  - {{name: {0}, tenant: {1}, match: [{{protocol: {0}, destination_ports: 80}}], chain: [{2}], "
+                     "policy: {{name: {3}}}{4}}}\n",
+                     protocol, tenant, fmt::join(chain, ", "), policy,
+                     sometimes(dice, may_pass ? 0.1 : 0, ", on_store_loss: pass"));
+}
+
+} // namespace
+
+node::cluster_config draw_cluster(sim::dice& dice) {
+  const family eids{dice.chance(0.7)};
+  const auto tenant = dice.chance(0.3) ? 7 : 0;
+  std::string text = "cluster: drawn\nmanagement: 10.255.0.0/24\nunderlay: {mtu: 1700, routers: [core]}\n";
+  text += fmt::format("store: {{lease_ttl: 5s{}}}\n", sometimes(dice, 0.15, ", cache: off"));
+  bool has_entries_for_all = true; // else no replies come to what has passed (docs/cluster-file.md, "replies")
+  text += flow_text(dice, has_entries_for_all);
+  text += classes_text(dice, tenant);
+  text += nodes_text(dice, eids, tenant);
+  text += "instances:\n";
+  for (const std::string_view instance : {"fw-1", "fw-2", "fw-3", "nat-1", "nat-2", "opt-1", "opt-2"})
+    text += fmt::format("  - {{name: {}, class: {}, node: {}}}\n", instance, instance.substr(0, instance.find('-')),
+                        any(dice, all_edges));
+  text += "services:\n";
+  for (const auto* protocol : {"tcp", "udp"})
+    text += service_text(dice, protocol, eids, tenant, has_entries_for_all);
+  spdlog::debug("\n{}", text);
+  auto config = node::load_cluster(text, "drawn.yaml");
+  if (!config)
+    throw std::logic_error{to_string(config.error().front())};
+  return std::move(*config);
+}
+
+simulated_cluster::tuning draw_tuning(sim::dice& dice) {
+  simulated_cluster::tuning out;
+  if (dice.chance(0.3))
+    out.rings = {.commands = 8, .events = 8};
+  if (dice.chance(0.3))
+    out.paths = {.paths_kept = 0, .pause = std::chrono::seconds{30}};
+  return out;
+}
+
+std::vector<std::string> draw_chain(sim::dice& dice) {
+  return any<std::vector<std::string>>(dice,
+                                       {{"fw"}, {"fw", "opt"}, {"opt", "fw"}, {"opt"}, {"fw", "nat"}, {"nat", "opt"}});
+}
+
+std::vector<host> hosts_of(const node::cluster_config& config) {
+  const family eids{config.find_node("a")->attachments.front().gateways.front().address.is_v4()};
+  return {{eids.address(subscribers, 1, 7), "a"},
+          {eids.address(subscribers, 1, 8), "a"},
+          {eids.address(subscribers, 2, 7), "b"},
+          {eids.address(internet, 1, 9), "net"}};
+}
+
+} // namespace glocal::edges

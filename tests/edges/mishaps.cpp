@@ -1,0 +1,304 @@
+// What may befall a story's cluster. Each says what is out until all is mended: that alone excuses connections.
+
+#include "actors/model/codec.hpp"
+#include "actors/model/keys.hpp"
+#include "actors/store/names.hpp"
+#include "tests/edges/drawn_cluster.hpp"
+#include "tests/edges/story.hpp"
+
+#include <caf/send.hpp>
+
+namespace glocal::edges {
+
+using namespace std::chrono_literals;
+using std::chrono::milliseconds;
+
+namespace {
+/// The last of each class: another one stays.
+const std::vector<std::string> spare_instances{"fw-3", "nat-2", "opt-2"};
+} // namespace
+
+void story::roam() {
+  const auto who = dice_.below(roamers);
+  auto& host = users.hosts[who];
+  host.edge = host.edge == "a" ? "b" : "a";
+  tell("{} roams to {}", host.address, host.edge);
+  for (auto& it : users.connections)
+    if (it.client == who || it.server == who)
+      it.roamed = cluster.now();
+  excuse();
+}
+
+const std::string& story::any_store() {
+  return any(dice_, cluster.config.nodes_with(node::role::store))->name;
+}
+
+std::pair<std::string, caf::actor> story::any_actor(const std::string& node) {
+  const auto& machine = cluster.machines.at(node);
+  cluster.simulation.run(); // it may have been started just now
+  if (!machine.top)
+    return {};
+  const auto all = machine.transport.directory->entries();
+  return *std::next(all.begin(), static_cast<std::ptrdiff_t>(dice_.below(all.size())));
+}
+
+void story::kill_actor() {
+  const bool is_at_store = dice_.chance(0.2);
+  const auto& node = is_at_store ? any_store() : any(dice_, all_edges);
+  const auto [name, actor] = any_actor(node);
+  if (!actor || cluster.now() < next_kill_)
+    return;
+  tell("{} of {} is killed", name, node);
+  caf::anon_send_exit(actor, caf::exit_reason::kill);
+  next_kill_ = cluster.now() + 3s; // else a supervisor might give up
+  if (name == actors::store_node_name)
+    put_out(rows);
+}
+
+void story::hold_actor() {
+  const auto& node = dice_.chance(0.2) ? any_store() : any(dice_, all_edges);
+  if (const auto [name, actor] = any_actor(node); actor) {
+    tell("{} of {} stands still", name, node);
+    cluster.simulation.hold_back(actor.id());
+    put_out(rows);
+  }
+}
+
+void story::hold_driver() {
+  const auto name = "edge/" + any(dice_, all_edges) + "/driver";
+  tell("{} takes its time", name);
+  for (const auto& record : cluster.simulation.observatory().snapshot())
+    if (record.name == name)
+      cluster.simulation.hold_back(record.id);
+}
+
+void story::cut_link() {
+  const auto& store = any_store();
+  const auto& other = dice_.chance(0.3) ? any_store() : any(dice_, all_edges);
+  if (other == store)
+    return;
+  tell("{} and {} do not reach each other", store, other);
+  cluster.simulation.network().partition({{store}, {other}});
+  put_out(rows);
+}
+
+void story::cut_off() {
+  const auto& edge = any(dice_, all_edges);
+  tell("{} is cut off from the store", edge);
+  cluster.simulation.network().partition({{edge}, {"s1", "s2", "s3"}});
+  put_out(rows);
+}
+
+void story::slow_down() {
+  const auto edge = any(dice_, all_edges);
+  const auto longest = any<std::size_t>(dice_, {50, 700, 2500});
+  const auto loss = any<double>(dice_, {0, 0.05, 0.3});
+  tell("messages of {} take up to {} ms, and {} are lost", edge, longest, loss);
+  put_out(rows);
+  cluster.simulation.network().set_faults([=, this](const runtime::frame_event& frame) {
+    return frame.from == edge || frame.to == edge
+               ? runtime::frame_verdict{dice_.chance(loss), milliseconds{dice_.below(longest)}}
+               : runtime::frame_verdict{};
+  });
+}
+
+void story::lengthen_wire() {
+  const auto& edge = any(dice_, all_edges);
+  tell("frames of {} take up to 50 ms", edge);
+  cluster.machines.at(edge).delay = [this] { return milliseconds{dice_.below(50)}; };
+}
+
+void story::be_late() {
+  const auto& edge = any(dice_, all_edges);
+  auto& machine = cluster.machines.at(edge);
+  const bool is_agent = dice_.chance(0.5);
+  tell("the {} of {} is late", is_agent ? "agent" : "switch", edge);
+  (is_agent ? machine.is_agent_late : machine.is_switch_late) = true;
+  if (!is_agent) // checks are orders, too
+    put_out(edge);
+}
+
+void story::restart_edge() {
+  const auto& edge = any(dice_, all_edges);
+  tell("{} starts again", edge);
+  cluster.kill(edge);
+  cluster.start(edge);
+}
+
+void story::stop_edge() {
+  const auto& edge = any(dice_, all_edges);
+  const bool is_cold = dice_.chance(0.5);
+  tell("{} is down{}", edge, is_cold ? ", and has lost its flows" : "");
+  cluster.kill(edge);
+  put_out(edge);
+  put_out(rows);
+  if (is_cold) {
+    cluster.lose_flow_file(edge);
+    put_out(flows_of(edge));
+  }
+}
+
+void story::reboot_edge() {
+  const auto& edge = any(dice_, all_edges);
+  tell("{} is down, and has lost its flows and functions", edge);
+  cluster.kill(edge);
+  cluster.lose_flow_file(edge);
+  auto& running = cluster.machines.at(edge).functions->running;
+  for (const auto& what : {edge, rows, flows_of(edge)})
+    put_out(what);
+  for (const auto& [name, function] : std::exchange(running, {}))
+    put_out(name);
+}
+
+void story::stop_store() {
+  const auto& name = any_store();
+  tell("{} is down", name);
+  cluster.kill(name);
+  put_out(rows);
+}
+
+/// One of three, while the others are well.
+void story::wipe_store() {
+  if (cluster.config.replica_count() < 3 || is_out(rows))
+    return;
+  const auto& name = any_store();
+  tell("{} is down, and has lost its disks", name);
+  cluster.kill(name);
+  cluster.machines.at(name).disks.wipe();
+  put_out(rows);
+}
+
+void story::unplug() {
+  const auto& edge = any(dice_, all_edges);
+  tell("the underlay of {} carries nothing", edge);
+  auto& machine = cluster.machines.at(edge);
+  for (const auto* way : machine.config->underlay_ports())
+    machine.unplugged.insert(way->rloc.address);
+  put_out(edge);
+}
+
+/// Of an edge that has two, which is no excuse.
+void story::unplug_one_way() {
+  auto& machine = cluster.machines.at(any(dice_, all_edges));
+  const auto ways = machine.config->underlay_ports();
+  if (ways.size() < 2 || !machine.unplugged.empty())
+    return;
+  const auto& rloc = any(dice_, ways)->rloc.address;
+  tell("{} of {} carries nothing", to_string(rloc), machine.config->name);
+  machine.unplugged.insert(rloc);
+}
+
+void story::break_driver() {
+  const auto& edge = any(dice_, all_edges);
+  tell("no function starts at {}, nor gives its state", edge);
+  cluster.machines.at(edge).functions->is_broken = true;
+}
+
+void story::break_function() {
+  const auto& name = any(dice_, cluster.config.instances).name;
+  const bool dies = dice_.chance(0.5);
+  tell("{} {}", name, dies ? "dies" : "is stuck");
+  if (!dies)
+    users.stuck.insert(name);
+  else
+    for (auto& [node, machine] : cluster.machines)
+      if (machine.functions->running.contains(name))
+        machine.functions->running.at(name).is_dead = true;
+  put_out(name);
+}
+
+template <class Value, class Edit>
+void story::edit(store::table table, const std::string& key, Edit change) {
+  const auto got = cluster.execute(store::get_op{table, key});
+  if (!got || !got->found)
+    return;
+  auto row = model::decode<Value>(got->found->value).value();
+  change(row);
+  (void)cluster.execute(store::compare_and_set_op{table, key, model::encode(row), got->found->version, 0});
+}
+
+void story::move_function() {
+  edit<model::vnf_instance>(store::table::instances, any(dice_, cluster.config.instances).name, [&](auto& row) {
+    const auto& to = any(dice_, all_edges);
+    row.next_node = to != row.node && row.takes_flows() ? to : "";
+    tell("{} is to move to '{}'", row.name, row.next_node);
+  });
+}
+
+void story::drain_function() {
+  edit<model::vnf_instance>(store::table::instances, any(dice_, spare_instances), [&](auto& row) {
+    using enum model::instance_phase;
+    if (row.phase == starting || row.phase == ending)
+      return;
+    row.phase = row.takes_flows() ? draining : running;
+    row.next_node.clear();
+    tell("{} is {}", row.name, to_string(row.phase));
+  });
+}
+
+void story::end_or_start_function() {
+  const auto name = any(dice_, spare_instances);
+  const auto& at = *cluster.config.find_node(any(dice_, all_edges));
+  model::vnf_instance fresh{name, name.substr(0, name.find('-')), at.name, at.underlay->rloc.address};
+  fresh.phase = model::instance_phase::starting;
+  const auto put = cluster.execute(store::put_if_absent_op{store::table::instances, name, model::encode(fresh), 0});
+  if (put && put->ok())
+    return tell("{} is to start at {}", name, at.name);
+  edit<model::vnf_instance>(store::table::instances, name, [&](auto& row) {
+    tell("{} is to end", name);
+    row.phase = model::instance_phase::ending;
+    row.next_node.clear();
+  });
+}
+
+void story::change_class() {
+  const auto& name = any(dice_, cluster.config.vnf_classes).name;
+  tell("class {} changes", name);
+  edit<model::vnf_class>(store::table::catalogue, model::keys::vnf_class(name),
+                         [](auto& row) { row.setup.emplace_back("true"); });
+}
+
+void story::begin_many() {
+  for (int i = 0; i < 20 && users.connections.size() < 100; ++i)
+    begin_connection();
+}
+
+void story::give_chain(model::service& to) {
+  to.chain = draw_chain(dice_);
+  to.branches.clear();
+  to.affinity = to.chain == std::vector<std::string>{"opt"} ? model::affinity::provisional : model::affinity::strict;
+  users.services[to.name].push_back(to);
+  tell("the flows of {} get the chain {}", to.name, fmt::join(to.chain, " "));
+}
+
+void story::change_service() {
+  edit<model::service>(store::table::catalogue, model::keys::service(any(dice_, cluster.config.services).name),
+                       [&](auto& row) { give_chain(row); });
+}
+
+/// It takes the new flows of another one, for as long as it is there.
+void story::add_or_remove_service() {
+  auto more = any(dice_, cluster.config.services);
+  const auto key = model::keys::service("more-" + more.name);
+  if (dice_.chance(0.5)) {
+    tell("{} goes", key);
+    (void)cluster.execute(store::erase_op{store::table::catalogue, key});
+    return;
+  }
+  give_chain(more);
+  more.name = "more-" + more.name;
+  ++more.priority;
+  tell("that is {}", key);
+  (void)cluster.execute(store::put_op{store::table::catalogue, key, model::encode(more), 0});
+}
+
+/// Its flows go on, and new ones pass.
+void story::remove_service() {
+  const auto& name = any(dice_, cluster.config.services).name;
+  tell("service {} goes", name);
+  removed_.insert(name);
+  put_out(rules_of(name));
+  (void)cluster.execute(store::erase_op{store::table::catalogue, model::keys::service(name)});
+}
+
+} // namespace glocal::edges
