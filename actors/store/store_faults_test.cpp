@@ -280,32 +280,31 @@ TEST_CASE_METHOD(faulty_cluster, "a watcher that ends takes its watches with it"
   CHECK(watchers() == 0);
 }
 
-TEST_CASE_METHOD(faulty_cluster, "slots that nobody serves keep no watch from the others, and make no storm") {
-  const auto served = key_at("s1", table::paths), orphan = key_at("s2", table::paths);
+TEST_CASE("a slot that its only node can't serve keeps no watch from the others, and makes no storm") {
+  faulty_cluster it{std::nullopt, {}, 1};
+  const auto served = it.key_at("s1", table::paths), orphan = it.key_at("s1", table::paths, 1);
   for (const auto& key : {served, orphan})
-    REQUIRE(op(store::put_op{table::paths, key, "v"})->ok());
-  registers->unreachable = true;
-  kill("s2");
-  sim.advance(10s);
+    REQUIRE(it.op(store::put_op{table::paths, key, "v"})->ok());
+  it.kill("s1");
+  auto& view = it.registers->current.at(store::slot_of(table::paths, orphan, it.ring->slot_count())).view;
+  ++view.primary.incarnation; // it is another disk's
+  view.members = {view.primary};
+  it.start("s1");
+  it.sim.advance(10s);
   constexpr int storm = 2000;
   int asked = 0;
-  sim.network().set_faults([&](const runtime::frame_event& frame) -> runtime::frame_verdict {
-    return {frame.from == "e1" && frame.kind == static_cast<std::uint16_t>(store::frame_kind::watch_request) &&
-                ++asked > storm,
-            0ms};
+  it.sim.network().set_faults([&](const runtime::frame_event& frame) -> runtime::frame_verdict {
+    const bool asks = frame.from == "e1" && frame.kind == static_cast<std::uint16_t>(store::frame_kind::watch_request);
+    return {asks && ++asked > storm, 0ms};
   });
   std::set<std::string> told;
-  (void)user->watch(table::paths, "", [&](const store::watch_event& event) {
+  (void)it.user->watch(table::paths, "", [&](const store::watch_event& event) {
     if (event.what != store::watch_event::kind::suspect)
       told.insert(event.what == store::watch_event::kind::live ? "live" : event.entry.key);
   });
-  sim.advance(10s);
-  CHECK(asked < 50);
+  it.sim.advance(10s);
+  CHECK(asked < 20);
   CHECK(told == std::set{served});
-  hear_all();
-  registers->unreachable = false;
-  sim.advance(10s);
-  CHECK(told == std::set<std::string>{served, orphan, "live"});
 }
 
 TEST_CASE_METHOD(faulty_cluster, "a node that has just restarted tells nothing older than what was acknowledged") {
