@@ -37,8 +37,7 @@ replica::replica(slot_id slot, member self, const replica_options& options, reco
       throw std::logic_error{"the recovered log has a gap after " + std::to_string(log_.last().index)};
     log_.append(std::move(entry));
   }
-  recovered_ = log_.last();
-  durable_ = recovered_.index;
+  durable_ = log_.last().index;
 }
 
 void replica::take(replica_event& event) {
@@ -215,6 +214,8 @@ void replica::propose_view(slot_view wanted) {
 
 void replica::see(const register_value& value) {
   view_ = value;
+  if (!is_member_)
+    recovered_ = log_.last();
   is_member_ = value.view.has(self_);
 }
 

@@ -334,7 +334,7 @@ private:
   log_index durable_, commit_, checked_;
   log_index noop_ = 0;
   log_position applied_;
-  /// Where its log ended when it started.
+  /// Where its log ended when it found that it is a member: all that was committed then is before.
   log_position recovered_;
   few_map<member, peer> peers_;
   replica_log log_;
