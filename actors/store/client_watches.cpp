@@ -22,9 +22,9 @@ constexpr std::size_t most_streams_a_node = 4;
 client_watches::client_watches(runtime::observed_actor& self, runtime::transport transport,
                                std::shared_ptr<const store::hash_ring> ring, host_lists hosts,
                                std::function<void()> elsewhere, std::chrono::milliseconds silence_limit,
-                               std::chrono::milliseconds request_timeout)
+                               attempts& requests)
     : self_{self}, transport_{std::move(transport)}, ring_{std::move(ring)}, hosts_{std::move(hosts)},
-      elsewhere_{std::move(elsewhere)}, silence_limit_{silence_limit}, request_timeout_{request_timeout},
+      elsewhere_{std::move(elsewhere)}, silence_limit_{silence_limit}, attempts_{requests},
       heard_(ring_->nodes().size()),
       // A restarted client has another actor id: what an old stream still sends can't be taken for a new one's.
       next_subscription_{(self.id() << 32) + 1} {}
@@ -56,7 +56,7 @@ void client_watches::close(caf::actor_id watcher, store::watch_id id) {
 void client_watches::hold(caf::actor_id watcher, store::watch_id id) {
   if (const auto at = watches_.find({watcher, id}); at != watches_.end())
     for (const auto& [subscription, each] : at->second->streams)
-      runtime::cast(&self_, transport_, address_of(each.node),
+      runtime::cast(&self_, transport_, attempts_.address_of(each.node),
                     frame(frame_kind::watch_hold, store::watch_cancel{subscription}));
 }
 
@@ -103,21 +103,19 @@ void client_watches::open_stream(const key& name, std::size_t node, std::vector<
   watch.merge.connected(id, slots);
   const store::watch_request request{id, watch.of, watch.prefix, watch.merge.resume_points(slots), slots};
   watch.streams.emplace(id, stream{false, node, 0, std::move(slots)});
-  runtime::request(&self_, transport_, address_of(node),
-                   runtime::make_message(static_cast<std::uint16_t>(frame_kind::watch_request), store::encode(request)),
-                   request_timeout_)
-      .then(
-          [this, name, id](const runtime::wire_message& reply) {
-            const auto opened = store::decode_watch_reply(reply.view());
-            on_reply(name, id, opened ? *opened : store::node_watch_reply{unexpected{opened.error()}, {}});
-          },
-          [this, name, id](const caf::error&) {
-            const auto at = watches_.find(name);
-            if (at == watches_.end() || !at->second->streams.contains(id) || at->second->streams.at(id).running)
-              return;
-            // It may run all the same, when only the answer was lost.
-            lose(name, *at->second, id, true, true);
-          });
+  attempts_.make(
+      node, frame(frame_kind::watch_request, request), attempts_.timeout(node),
+      [this, name, id](const runtime::wire_message& reply) {
+        const auto opened = store::decode_watch_reply(reply.view());
+        on_reply(name, id, opened ? *opened : store::node_watch_reply{unexpected{opened.error()}, {}});
+      },
+      [this, name, id](const caf::error&) {
+        const auto at = watches_.find(name);
+        if (at == watches_.end() || !at->second->streams.contains(id) || at->second->streams.at(id).running)
+          return;
+        // It may run all the same, when only the answer was lost.
+        lose(name, *at->second, id, true, true);
+      });
 }
 
 void client_watches::on_reply(const key& name, store::subscription_id id, const store::node_watch_reply& reply) {
@@ -180,7 +178,7 @@ void client_watches::move_on(store::slot_id slot, std::size_t from) {
 
 void client_watches::cancel(std::size_t node, store::subscription_id subscription) {
   subscriptions_.erase(subscription);
-  runtime::cast(&self_, transport_, address_of(node),
+  runtime::cast(&self_, transport_, attempts_.address_of(node),
                 runtime::make_message(static_cast<std::uint16_t>(frame_kind::watch_cancel),
                                       store::encode(store::watch_cancel{subscription})));
 }
@@ -204,7 +202,7 @@ void client_watches::on_events(const std::string& from, store::watch_events&& ev
   }
   ++fed.sequence;
   if (!events.records.empty() && events.records.back().what == store::watch_record::kind::snapshot_entry)
-    runtime::cast(&self_, transport_, address_of(*node),
+    runtime::cast(&self_, transport_, attempts_.address_of(*node),
                   frame(frame_kind::watch_taken, store::watch_cancel{events.subscription}));
   std::vector<store::watch_event> out;
   watch.merge.deliver(events.subscription, std::move(events.records),
@@ -324,10 +322,6 @@ std::optional<std::size_t> client_watches::index_of(const std::string& node) con
     if (ring_->nodes()[i].name == node)
       return i;
   return std::nullopt;
-}
-
-runtime::address client_watches::address_of(std::size_t node) const {
-  return {ring_->nodes()[node].name, std::string{store_node_name}};
 }
 
 } // namespace glocal::actors

@@ -8,6 +8,7 @@
 // only those go elsewhere. Watchers are told (suspect, then live) and never see a gap. Threading: within store_client.
 // One coarse timer, and none without watches.
 
+#include "actors/store/attempts.hpp"
 #include "actors/store/messages.hpp"
 #include "runtime/observed.hpp"
 #include "runtime/transport.hpp"
@@ -34,9 +35,10 @@ public:
   using host_lists = std::vector<std::vector<std::size_t>>;
 
   /// @param elsewhere called when a node did not have what it should: slots may have moved.
+  /// @param requests the client's, which outlive this.
   client_watches(runtime::observed_actor& self, runtime::transport transport,
                  std::shared_ptr<const store::hash_ring> ring, host_lists hosts, std::function<void()> elsewhere,
-                 std::chrono::milliseconds silence_limit, std::chrono::milliseconds request_timeout);
+                 std::chrono::milliseconds silence_limit, attempts& requests);
 
   void open(const caf::actor& watcher, const store_messages::watch_open& request);
   void close(caf::actor_id watcher, store::watch_id id);
@@ -92,14 +94,14 @@ private:
   void erase(std::map<key, std::unique_ptr<open_watch>>::iterator at);
   void arm_tick();
   [[nodiscard]] std::optional<std::size_t> index_of(const std::string& node) const;
-  [[nodiscard]] runtime::address address_of(std::size_t node) const;
 
   runtime::observed_actor& self_;
   runtime::transport transport_;
   std::shared_ptr<const store::hash_ring> ring_;
   host_lists hosts_;
   std::function<void()> elsewhere_;
-  std::chrono::milliseconds silence_limit_, request_timeout_;
+  std::chrono::milliseconds silence_limit_;
+  attempts& attempts_;
   std::vector<store::timestamp> heard_; ///< per node of the ring
   std::map<key, std::unique_ptr<open_watch>> watches_;
   /// Whose each stream is.

@@ -1,5 +1,6 @@
 #include "actors/store/store_client.hpp"
 
+#include "actors/store/frames.hpp"
 #include "store/repeated_write.hpp"
 
 #include <algorithm>
@@ -69,14 +70,9 @@ void complete(store::op_result& result, store::operation& by) {
 
 store_client::store_client(caf::actor_config& config, store_client_settings settings, runtime::transport transport)
     : runtime::observed_actor{config, "store client", std::string{store_client_name}}, settings_{std::move(settings)},
-      transport_{std::move(transport)},
-      lanes_(settings_.ring->nodes().size()), routes_{first_routes()}, watches_{*this,
-                                                                                transport_,
-                                                                                settings_.ring,
-                                                                                hosts(),
-                                                                                [this] { refresh_placement(); },
-                                                                                settings_.silence_limit,
-                                                                                settings_.attempt_timeout} {}
+      transport_{std::move(transport)}, lanes_(settings_.ring->nodes().size()), routes_{first_routes()},
+      watches_{*this,    transport_, settings_.ring, hosts(), [this] { refresh_placement(); }, settings_.silence_limit,
+               attempts_} {}
 
 caf::behavior store_client::make_behavior() {
   runtime::subscribe_peers(this, transport_);
@@ -267,38 +263,37 @@ void store_client::send_flight(std::size_t node) {
   lane.sent = begun;
   const auto ticket = is_in_round ? round_.ask(node, begun) : request_round::ticket{};
   const auto frame = ++frames_;
+  const auto timeout = attempts_.timeout(node);
   if (is_patient) {
     lane.patient.emplace(frame, items);
-    delayed_send(this, settings_.attempt_timeout, messages::run{[this, node, frame] { give_up_on(node, frame); }});
+    delayed_send(this, timeout, messages::run{[this, node, frame] { give_up_on(node, frame); }});
   }
-  const auto wait = std::max(settings_.attempt_timeout, is_patient ? time_until(last_deadline) : 0ms);
+  const auto wait = std::max(timeout, is_patient ? time_until(last_deadline) : 0ms);
   if (time_until(first_deadline) < wait)
     leave_at(first_deadline, items);
   const auto leave_lane = [this, node, frame, is_patient] {
     if (!is_patient || lanes_[node].patient.erase(frame) > 0)
       --lanes_[node].flights;
   };
-  runtime::request(
-      this, transport_, address_of(node),
-      runtime::make_message(static_cast<std::uint16_t>(frame_kind::batch_request), store::encode(operations)), wait)
-      .then(
-          [this, node, items, ticket, leave_lane](const runtime::wire_message& reply) {
-            round_.answered(node, ticket, now());
-            leave_lane();
-            land(node, items, reply);
-            items->clear();
-          },
-          [this, node, items, ticket, leave_lane](const caf::error& fault) {
-            const auto attempt = classify(fault);
-            round_.end(ticket);
-            leave_lane();
-            if (attempt.retry)
-              crash(node, items, attempt.why, attempt.may_have_happened);
-            else
-              fail(items, attempt.why);
-            items->clear();
-            wake_flush();
-          });
+  attempts_.make(
+      node, actors::frame(frame_kind::batch_request, operations), wait,
+      [this, node, items, ticket, leave_lane](const runtime::wire_message& reply) {
+        round_.answered(node, ticket, now());
+        leave_lane();
+        land(node, items, reply);
+        items->clear();
+      },
+      [this, node, items, ticket, leave_lane](const caf::error& fault) {
+        const auto attempt = classify(fault);
+        round_.end(ticket);
+        leave_lane();
+        if (attempt.retry)
+          crash(node, items, attempt.why, attempt.may_have_happened);
+        else
+          fail(items, attempt.why);
+        items->clear();
+        wake_flush();
+      });
 }
 
 void store_client::leave_at(store::timestamp deadline, flight items) {
@@ -507,22 +502,21 @@ void store_client::ask(std::size_t node, frame_kind kind, bytes body, store::tim
                        const std::function<void(const runtime::wire_message&)>& then,
                        const std::function<void(store_error, bool)>& otherwise) {
   ++frames_;
-  const auto wait = std::min(time_until(deadline), settings_.attempt_timeout);
-  const bool is_hasty = wait < settings_.attempt_timeout;
-  runtime::request(this, transport_, address_of(node),
-                   runtime::make_message(static_cast<std::uint16_t>(kind), std::move(body)), wait)
-      .then(
-          [this, node, then](const runtime::wire_message& reply) {
-            lanes_[node].failed.reset();
-            then(reply);
-          },
-          [this, node, otherwise, is_hasty](const caf::error& fault) {
-            const auto attempt = classify(fault);
-            if (attempt.retry && attempt.why != store_error::overloaded &&
-                !(is_hasty && attempt.why == store_error::timeout))
-              lanes_[node].failed = now();
-            otherwise(attempt.why, attempt.retry);
-          });
+  const auto timeout = attempts_.timeout(node), wait = std::min(time_until(deadline), timeout);
+  const bool is_hasty = wait < timeout;
+  attempts_.make(
+      node, runtime::make_message(static_cast<std::uint16_t>(kind), std::move(body)), wait,
+      [this, node, then](const runtime::wire_message& reply) {
+        lanes_[node].failed.reset();
+        then(reply);
+      },
+      [this, node, otherwise, is_hasty](const caf::error& fault) {
+        const auto attempt = classify(fault);
+        if (attempt.retry && attempt.why != store_error::overloaded &&
+            !(is_hasty && attempt.why == store_error::timeout))
+          lanes_[node].failed = now();
+        otherwise(attempt.why, attempt.retry);
+      });
 }
 
 caf::invoke_message_result store_client::consume(caf::mailbox_element& element) {

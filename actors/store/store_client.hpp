@@ -19,6 +19,7 @@
 //
 // Files: store_client.cpp; store_client_routes.cpp (where slots are); store_client_leases.cpp; store_client_scans.cpp.
 
+#include "actors/store/attempts.hpp"
 #include "actors/store/client_watches.hpp"
 #include "actors/store/messages.hpp"
 #include "actors/store/names.hpp"
@@ -46,7 +47,7 @@ struct store_client_settings {
   std::shared_ptr<const store::hash_ring> ring;
   /// Copies of each slot, as the store nodes have it.
   std::size_t replicas = 3;
-  /// Of one attempt; several fit a caller's deadline.
+  /// Of one attempt, and longer at a node that is slow (attempts.hpp); several fit a caller's deadline.
   std::chrono::milliseconds attempt_timeout{600};
   std::chrono::milliseconds retry_pause{50};
   /// Watches of a node that was silent for this long are suspect.
@@ -209,13 +210,13 @@ private:
   /// time.
   [[nodiscard]] store::timestamp now() const;
   [[nodiscard]] std::chrono::milliseconds time_until(store::timestamp deadline) const;
-  [[nodiscard]] runtime::address address_of(std::size_t node) const;
 
   mutable std::optional<store::timestamp> now_;
   const store_client_settings settings_;
   const runtime::transport transport_;
   std::vector<lane> lanes_;   ///< per node of the ring
   std::vector<route> routes_; ///< per slot
+  attempts attempts_{*this, transport_, settings_.ring, settings_.attempt_timeout};
   client_watches watches_;
   request_round round_{lanes_.size()};
   store::revision placement_ = 0;

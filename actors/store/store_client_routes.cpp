@@ -37,10 +37,6 @@ std::optional<std::size_t> store_client::index_of(const store::node_name& name) 
   return at == nodes.end() ? std::nullopt : std::optional{static_cast<std::size_t>(at - nodes.begin())};
 }
 
-runtime::address store_client::address_of(std::size_t node) const {
-  return {settings_.ring->nodes()[node].name, std::string{store_node_name}};
-}
-
 /// A hint is worth a try at once, unless it leads to where we just came from in vain: until somebody has taken over,
 /// backups name the primary that is gone.
 bool store_client::redirect(store::slot_id slot, std::size_t from, const store::node_name& primary) {
