@@ -5,6 +5,7 @@
 // The more files wait, the less a merge rests, so it finds the speed that the load needs. Each of them slows a lookup:
 // where rows are looked up, merges do not rest. Threading: any thread.
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <cstddef>
@@ -17,6 +18,8 @@ public:
   using time_point = std::chrono::steady_clock::time_point;
   /// A merge begins when so many files wait, and rests no more when so many do.
   static constexpr std::size_t first_files = 14, urgent_files = 26;
+  /// RocksDB holds writes up when so many do, and takes none when so many do.
+  static constexpr std::size_t slowing_files = 40, stopping_files = 64;
   static constexpr std::chrono::milliseconds rest{2};
   /// After a lookup.
   static constexpr std::chrono::seconds haste{10};
@@ -41,6 +44,15 @@ public:
       return restless;
     const auto more = files > first_files ? files - first_files : 0;
     return std::chrono::microseconds{50 * (2 + more % 2) << more / 2};
+  }
+  /// Until it lets others have its processor: 30 us, and twice as long for each urgent file. Beside a thread that wants
+  /// all of it, a merge gets 2 % with 30 us, 16 % with 240, and 40 % from 1 ms on (Linux 7.3); and RocksDB stops all
+  /// writes for one that starves.
+  [[nodiscard]] std::chrono::nanoseconds work_between_yields() const noexcept {
+    constexpr std::size_t most_doublings = 10;
+    const auto files = files_.load(std::memory_order_relaxed);
+    return std::chrono::microseconds{
+        30 << std::min(files < urgent_files ? 0 : files - urgent_files + 1, most_doublings)};
   }
   void take_rest() {
     rests_.fetch_add(1, std::memory_order_relaxed);

@@ -19,6 +19,19 @@ TEST_CASE("merges take a twentieth of a processor at first, more with each file 
   CHECK(work_with(1000) == merge_pace::restless);
 }
 
+TEST_CASE("merges give way to others until they are urgent, and hardly at all before writes wait for them") {
+  merge_pace pace;
+  const auto work_with = [&](std::size_t files) {
+    pace.set_waiting_files(files);
+    return pace.work_between_yields();
+  };
+  CHECK(work_with(0) == 30us);
+  CHECK(work_with(merge_pace::urgent_files - 1) == 30us);
+  CHECK(work_with(merge_pace::urgent_files) == 60us);
+  CHECK(work_with(merge_pace::slowing_files - 5) > 10ms);
+  CHECK(work_with(1000) == work_with(merge_pace::slowing_files));
+}
+
 TEST_CASE("merges do not rest while rows are looked up") {
   merge_pace pace;
   const merge_pace::time_point then{1h};

@@ -311,7 +311,7 @@ private:
       status = db_->IngestExternalFile({path}, how);
     if (!status.ok())
       return unexpected{failure("can't write", status)};
-    keys_->note_written(writes);
+    keys_->note_written(writes, between);
     return {};
   }
 

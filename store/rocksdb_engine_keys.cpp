@@ -15,7 +15,7 @@
 namespace glocal::store {
 namespace {
 
-/// Some 20 us of work; then who waits for the processor has it.
+/// Some 20 us of work.
 constexpr std::size_t added_between_pauses = 128;
 /// All replicas read their keys at the same time, and lookups go on without them: 200,000 a second will do.
 constexpr std::size_t read_between_rests = 256;
@@ -36,7 +36,7 @@ void stored_keys::note_miss() {
 }
 
 /// A filter that is begun after this has looked finds these rows in RocksDB.
-void stored_keys::note_written(std::span<const slot_write> writes) {
+void stored_keys::note_written(std::span<const slot_write> writes, const engine::pause& between) {
   std::unique_lock lock{mutex_};
   const std::shared_ptr<key_filter> filters[] = {in_use_, next_};
   if (in_use_ == nullptr && next_ == nullptr)
@@ -53,7 +53,7 @@ void stored_keys::note_written(std::span<const slot_write> writes) {
         if (filter != nullptr)
           filter->add(put->entry.table(), put->entry.key());
       if (++added % added_between_pauses == 0)
-        std::this_thread::yield();
+        between(1);
     }
   lock.lock();
   erased_ += erased;

@@ -46,12 +46,11 @@ private:
   static inline thread_local std::optional<stretch> merge_here;
 
   void take_time() {
-    constexpr std::chrono::microseconds between_pauses{30};
     if (!merge_here)
       return;
     auto& [went_on, worked] = *merge_here;
     const auto now = std::chrono::steady_clock::now();
-    if (now - went_on < between_pauses)
+    if (now - went_on < pace_->work_between_yields())
       return;
     worked += now - went_on;
     if (worked < pace_->work_between_rests(now)) {
@@ -105,8 +104,8 @@ void shape_levels(rocksdb::Options& options) {
   options.level0_file_num_compaction_trigger = merge_pace::first_files;
   options.max_bytes_for_level_base = std::uint64_t{512} << 20;
   options.max_bytes_for_level_multiplier = 5;
-  options.level0_slowdown_writes_trigger = 40;
-  options.level0_stop_writes_trigger = 64;
+  options.level0_slowdown_writes_trigger = merge_pace::slowing_files;
+  options.level0_stop_writes_trigger = merge_pace::stopping_files;
 }
 
 } // namespace
