@@ -221,9 +221,10 @@ private:
 class sweeper final : public runtime::observed_actor {
 public:
   static constexpr std::size_t window = 16, batch = 256;
+  using outcome = expected<std::uint64_t, store::store_error>;
 
   sweeper(caf::actor_config& config, caf::actor client, std::size_t count,
-          std::function<store::operation(std::size_t)> make, std::promise<std::uint64_t>& misses)
+          std::function<store::operation(std::size_t)> make, std::promise<outcome>& misses)
       : runtime::observed_actor{config, "sweep", "sweep"}, store_{*this, std::move(client), {.deadline = deadline}},
         count_{count}, make_{std::move(make)}, misses_{misses} {}
 
@@ -235,7 +236,7 @@ public:
 
 private:
   void go_on() {
-    if (next_ == count_) {
+    if (next_ == count_ || !missing_) {
       if (under_way_ == 0 && !std::exchange(ended_, true)) {
         misses_.set_value(missing_);
         quit();
@@ -246,14 +247,13 @@ private:
     while (next_ < count_ && part.size() < batch)
       part.push_back(make_(next_++));
     ++under_way_;
-    const auto count = part.size();
-    store_.execute(std::move(part), [this, count](const auto& results) {
+    store_.execute(std::move(part), [this](const auto& results) {
       --under_way_;
       if (!results)
-        missing_ += count;
-      else
+        missing_ = unexpected{results.error()};
+      else if (missing_)
         for (const auto& result : *results)
-          missing_ += !result.ok();
+          *missing_ += !result.ok();
       go_on();
     });
   }
@@ -261,9 +261,9 @@ private:
   actors::actor_store store_;
   const std::size_t count_;
   const std::function<store::operation(std::size_t)> make_;
-  std::promise<std::uint64_t>& misses_;
+  std::promise<outcome>& misses_;
   std::size_t next_ = 0, under_way_ = 0;
-  std::uint64_t missing_ = 0;
+  outcome missing_{std::uint64_t{0}};
   bool ended_ = false;
 };
 
@@ -311,10 +311,13 @@ cpu_times microseconds_each(const cpu_times& before, cpu_times after, std::uint6
 
 std::uint64_t sweep(test::store_processes& cluster, std::size_t count,
                     std::function<store::operation(std::size_t)> make) {
-  std::promise<std::uint64_t> misses;
+  std::promise<sweeper::outcome> misses;
   auto answer = misses.get_future();
   cluster.system().spawn<sweeper>(cluster.client(), count, std::move(make), misses);
-  return answer.get();
+  const auto missed = answer.get();
+  if (!missed)
+    throw std::runtime_error{"a request has failed: " + std::string{name(missed.error())} + cluster.last_words()};
+  return *missed;
 }
 
 void load_keys(test::store_processes& cluster, const load_plan& plan) {

@@ -9,6 +9,7 @@
 namespace glocal::bench {
 
 /// Does `count` operations as fast as they go, and says how many of them were not ok.
+/// @throws std::runtime_error at the first request that fails.
 [[nodiscard]] std::uint64_t sweep(test::store_processes& cluster, std::size_t count,
                                   std::function<store::operation(std::size_t)> make);
 /// Those that `plan` wants there.

@@ -122,6 +122,8 @@ public:
   [[nodiscard]] const caf::actor& client() const noexcept { return client_; }
   [[nodiscard]] const runtime::transport& transport() const noexcept { return transport_; }
   [[nodiscard]] const store::hash_ring& ring() const noexcept { return *ring_; }
+  /// For the end of an error's text: the last line of each node's log.
+  [[nodiscard]] std::string last_words() const;
 
 private:
   [[nodiscard]] std::string name(std::size_t node) const { return "s" + std::to_string(node + 1); }
@@ -140,7 +142,6 @@ private:
   [[nodiscard]] cpu_set share_of(std::size_t process) const;
   void write_config(std::size_t reader);
   void await(std::chrono::seconds patience, const std::function<std::string()>& missing) const;
-  [[nodiscard]] std::string last_words() const;
   void start_client();
 
   const store_processes_options options_;
