@@ -69,7 +69,7 @@ struct ReplicaMessage {
     snapshot :group {
       at       @4 :Position;
       revision @5 :UInt64;
-      part     @6 :UInt32;
+      part     @6 :UInt32;              # 0xffffffff: none, a heartbeat while one is under way
       last     @7 :Bool;
       entries  @8 :List(Store.Entry);
       leases   @9 :List(LeaseRecord);   # all of them come before the first entry

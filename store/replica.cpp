@@ -215,7 +215,7 @@ void replica::propose_view(slot_view wanted) {
 void replica::see(const register_value& value) {
   view_ = value;
   if (!is_member_)
-    recovered_ = log_.last();
+    member_from_ = log_.last();
   is_member_ = value.view.has(self_);
 }
 

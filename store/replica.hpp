@@ -123,6 +123,9 @@ private:
     checkpoint_part::place begin{};
     /// That part and the one after it, as far as they are read.
     std::optional<checkpoint_part> current{}, next{};
+    /// When that part was sent first, if it was, and last; and how long after that it is taken for lost.
+    std::optional<duration> began{};
+    duration sent{}, patience{};
   };
   /// Of a learner that lacks more than a few entries.
   struct lag {
@@ -253,6 +256,7 @@ private:
   void catch_up(const member& who, peer& to, bool force);
   void note_progress(peer& of);
   [[nodiscard]] part_order order_of(const transfer& sending, const checkpoint_part::place& from) const;
+  void repeat_snapshot(const member& who, peer& to);
   void send_snapshot(const member& who, peer& to);
   void on(part_read_event& event);
   void handle(const member& from, snapshot_reply& reply);
@@ -335,7 +339,7 @@ private:
   log_index noop_ = 0;
   log_position applied_;
   /// Where its log ended when it found that it is a member: all that was committed then is before.
-  log_position recovered_;
+  log_position member_from_;
   few_map<member, peer> peers_;
   replica_log log_;
   std::uint64_t next_write_ = 1;

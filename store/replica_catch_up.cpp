@@ -66,7 +66,7 @@ void replica::catch_up(const member& who, peer& to, bool force) {
   }
   if (behind.snapshot) {
     if (force)
-      send_snapshot(who, to);
+      repeat_snapshot(who, to);
     return;
   }
   entry_list entries;
@@ -96,12 +96,28 @@ part_order replica::order_of(const transfer& sending, const checkpoint_part::pla
   return {sending.state, from, most_items, options_.message_bytes, framing_bytes};
 }
 
+/// A part takes longer than a heartbeat on a long or thin link, and while the engine has much to write. Sent again with
+/// each, the copies filled the link that they were waiting for: 10 MB a second.
+void replica::repeat_snapshot(const member& who, peer& to) {
+  auto& sending = *to.behind->snapshot;
+  if (!sending.began)
+    return send_snapshot(who, to);
+  if (const auto waited = since(sending.sent); waited >= std::max<duration>(sending.patience, options_.retry)) {
+    sending.patience = std::min<duration>(2 * waited, options_.abandon_after);
+    return send_snapshot(who, to);
+  }
+  to.sent = time_;
+  send_to(who, snapshot_message{
+                   sending.state->at, sending.state->index, snapshot_message::no_part, false, {}, {}, sending.number});
+}
+
 void replica::send_snapshot(const member& who, peer& to) {
   auto& sending = *to.behind->snapshot;
   if (!sending.current)
     sending.current = order_of(sending, sending.begin).read();
   const auto& [leases, rows, end, is_last] = *sending.current;
-  to.sent = time_;
+  to.sent = sending.sent = time_;
+  sending.began = sending.began.value_or(time_);
   send_to(who, snapshot_message{sending.state->at,
                                 sending.state->index,
                                 sending.part,
@@ -152,6 +168,8 @@ void replica::handle(const member& from, snapshot_reply& reply) {
     to.probing = true;
     return replicate(from, to, true);
   }
+  sending.patience = std::min<duration>(2 * since(sending.began.value_or(time_)), options_.abandon_after);
+  sending.began.reset();
   sending.begin = sending.current->end;
   sending.current = std::exchange(sending.next, {});
   if (++sending.part != sending.ordered || sending.current) // else when it has been read

@@ -219,6 +219,27 @@ TEST_CASE("no more of a snapshot comes than the engine has taken") {
   subject.silent = {};
   subject.run(2s);
   CHECK(subject.staged_parts == 1);
+  CHECK(subject.sent_parts <= 4); // at 0, 0.2, 0.6 and 1.4 s
+}
+
+TEST_CASE("a part of a snapshot is sent again when it is lost, and hardly ever because it takes long") {
+  group subject{3, short_memory()};
+  leave_c_behind(subject);
+  subject.silent = {};
+  SECTION("lost") {
+    subject.lose_part = 3;
+    subject.run(1s);
+    CHECK(subject.sent_parts == subject.staged_parts + 1);
+  }
+  SECTION("far away") {
+    subject.far = "c";
+    subject.far_pause = 300ms;
+    subject.run(20s);
+    CHECK(subject.staged_parts > 20);
+    CHECK(subject.sent_parts <= subject.staged_parts + 2);
+  }
+  CHECK(subject.snapshots == 1);
+  CHECK(subject.replicas.at("c")->table().entry_count() == 50);
 }
 
 TEST_CASE("a replica whose disk hangs is sent no more entries once it is left out, and all of them afterwards") {

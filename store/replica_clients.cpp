@@ -29,7 +29,7 @@ bool replica::is_current() const noexcept {
 /// A member's log has all that is committed. But after a restart its rows are the engine's, which may be minutes
 /// behind, until a primary has said how much of that log counts: all of it, or an entry of a later epoch in its place.
 bool replica::has_committed_state() const noexcept {
-  return is_member() && (applied_ >= recovered_ || !holds(rule::replays_first));
+  return is_member() && (applied_ >= member_from_ || !holds(rule::replays_first));
 }
 
 bool replica::may_write(request_id request) {

@@ -45,8 +45,9 @@ public:
   void run(std::chrono::milliseconds length) {
     for (const auto end = now_ + length; now_ < end;) {
       now_ += 20ms;
-      for (auto& message : std::exchange(on_their_way_, {}))
-        todo_.emplace_back([this, message] { feed(far, message); });
+      if (now_ % far_pause == 0ms)
+        for (auto& message : std::exchange(on_their_way_, {}))
+          todo_.emplace_back([this, message] { feed(far, message); });
       for (auto& [name, each] : replicas)
         for (const auto& [other, there] : replicas)
           if (other != name && !is_silent(name) && !is_silent(other))
@@ -96,9 +97,12 @@ public:
   std::vector<part_read_event> parts_read;
   /// The number of what each node gave its disk last.
   std::map<node_name, std::uint64_t> last_writes;
-  std::size_t snapshots = 0, staged_parts = 0, messages = 0, most_leases_in_a_part = 0;
-  /// What is sent to this node arrives after the next tick.
+  std::size_t snapshots = 0, staged_parts = 0, sent_parts = 0, messages = 0, most_leases_in_a_part = 0;
+  /// What is sent to this node arrives with the next tick, of those that are so far apart.
   node_name far;
+  std::chrono::milliseconds far_pause{20};
+  /// The first time that this part of a snapshot is sent, it is lost; 0: none is.
+  std::uint32_t lose_part = 0;
   /// Nodes do not answer for their replicas.
   bool nobody_vouches = false;
   /// The first replica that is sent this part of a snapshot loses its memory (and has nothing on its disk); 0: none.
@@ -157,8 +161,14 @@ private:
   void carry_out(const node_name& by, send_action& action) {
     ++messages;
     const auto* part = std::get_if<snapshot_message>(&action.message.body);
-    if (part != nullptr)
+    if (part != nullptr) {
+      sent_parts += part->part != snapshot_message::no_part ? 1 : 0;
       most_leases_in_a_part = std::max(most_leases_in_a_part, part->leases.size());
+      if (lose_part != 0 && part->part == lose_part) {
+        lose_part = 0;
+        return;
+      }
+    }
     if (restart_at_part != 0 && part != nullptr && part->part == restart_at_part) {
       restart_at_part = 0;
       todo_.emplace_back([this, node = action.message.to.node.text()] {

@@ -86,6 +86,10 @@ struct append_reply {
 /// Primary → learner or backup too far behind: one part of a snapshot, in order of `part`. All leases come before the
 /// first entry.
 struct snapshot_message {
+  /// As `part`, with nothing in it: the primary's heartbeat while a part is under way. It is answered as any part that
+  /// is not the next one.
+  static constexpr std::uint32_t no_part = ~std::uint32_t{0};
+
   log_position at;
   revision index = 0;
   std::uint32_t part = 0;
