@@ -23,7 +23,7 @@ constexpr std::chrono::milliseconds refresh_pause{500};
 std::vector<store_client::route> store_client::first_routes() const {
   const auto nodes = settings_.ring->nodes();
   std::vector<route> out(settings_.ring->slot_count());
-  for (store::slot_id slot = 0; slot < out.size(); ++slot) {
+  for (store::slot_id slot = 0; slot < settings_.ring->slot_count(); ++slot) {
     const auto owners = *settings_.ring->owners(slot, std::min(settings_.replicas, nodes.size()));
     for (const auto& owner : owners)
       out[slot].hosts.push_back(*index_of(owner));
@@ -116,7 +116,7 @@ void store_client::learn_placement(const store::entry& row) {
   if (!placed || placed->slots.size() != routes_.size())
     return note_error("the cluster's placement can't be read");
   placement_ = row.version;
-  for (store::slot_id slot = 0; slot < routes_.size(); ++slot) {
+  for (store::slot_id slot = 0; slot < settings_.ring->slot_count(); ++slot) {
     std::vector<std::size_t> hosts;
     const auto add = [&](const store::copy_list& names) {
       for (const auto& name : names)
