@@ -18,7 +18,7 @@ public:
   using time_point = std::chrono::steady_clock::time_point;
   /// A merge begins when so many files wait, and rests no more when so many do.
   static constexpr std::size_t first_files = 14, urgent_files = 26;
-  /// RocksDB holds writes up when so many do, and takes none when so many do.
+  /// Of waiting files: from the first on RocksDB holds writes up, from the second on it takes none.
   static constexpr std::size_t slowing_files = 40, stopping_files = 64;
   static constexpr std::chrono::milliseconds rest{2};
   /// After a lookup.

@@ -47,7 +47,7 @@ struct store_client_settings {
   std::shared_ptr<const store::hash_ring> ring;
   /// Copies of each slot, as the store nodes have it.
   std::size_t replicas = 3;
-  /// Of one attempt, and longer at a node that is slow (attempts.hpp); several fit a caller's deadline.
+  /// Of one attempt: several fit a caller's deadline. At a slow node it is longer (attempts.hpp), and then one may not.
   std::chrono::milliseconds attempt_timeout{600};
   std::chrono::milliseconds retry_pause{50};
   /// Watches of a node that was silent for this long are suspect.
