@@ -86,9 +86,10 @@ TEST_CASE("a flood's source is cut to its rate, others pass, and the process end
     FAIL(function.error().message);
   CHECK(driver.alive("shield"));
 
-  // Twenty sources once, one a hundred times, and a last one: when that came through, all before it were judged.
+  // Forty sources once (more than a burst, so the flood is judged in one go when both arms are there), one a hundred
+  // times, and a last one: when that came through, all before it were judged.
   std::vector<bytes> frames;
-  for (int i = 0; i < 20; ++i)
+  for (int i = 0; i < 40; ++i)
     frames.push_back(packet_of("10.1.1." + std::to_string(i + 1)));
   frames.insert(frames.end(), 100, packet_of("10.1.2.1"));
   frames.push_back(packet_of("10.1.3.1"));
@@ -101,7 +102,10 @@ TEST_CASE("a flood's source is cut to its rate, others pass, and the process end
   REQUIRE(edge.has_value());
   auto& border = **edge;
   order(border, add_port{arm_port(in_arm, port_kind::vnf_in, function->in)});
-  order(border, add_port{arm_port(out_arm, port_kind::vnf_out, function->out)});
+  // An edge may send by one arm while the other still connects. Here that lasts until all is sent.
+  auto not_connected = arm_port(out_arm, port_kind::vnf_out, function->out);
+  not_connected.device = "vdev:net_null0,no-rx=1";
+  order(border, add_port{not_connected});
   order(border, set_mappings{eid_table::make({{0, parse_prefix("10.1.0.0/16").value(), subscribers, {}}}).value()});
   order(border, set_path{{path, {{true, in_arm, out_arm, {}}}}});
   for (const auto& frame : frames)
@@ -113,12 +117,17 @@ TEST_CASE("a flood's source is cut to its rate, others pass, and the process end
   from.device = "vdev:net_pcap0,rx_pcap=" + capture.string();
   order(border, add_port{from});
 
-  const auto& passed = border.statistics().ports[out_arm].rx_packets;
-  const auto until = std::chrono::steady_clock::now() + 20s;
-  while (passed.value() < 22 && std::chrono::steady_clock::now() < until)
-    std::this_thread::sleep_for(1ms);
-  CHECK(passed.value() == 22);
-  CHECK(border.statistics().ports[in_arm].tx_packets.value() >= frames.size());
+  const auto count_when = [&](port_id arm, counter port_counters::*of, std::uint64_t at_least) {
+    const auto count = [&] { return (border.statistics().ports[arm].*of).value(); };
+    const auto until = std::chrono::steady_clock::now() + 20s;
+    while (count() < at_least && std::chrono::steady_clock::now() < until)
+      std::this_thread::sleep_for(1ms);
+    return count();
+  };
+  CHECK(count_when(in_arm, &port_counters::tx_packets, frames.size()) >= frames.size());
+  order(border, remove_port{out_arm});
+  order(border, add_port{arm_port(out_arm, port_kind::vnf_out, function->out)});
+  CHECK(count_when(out_arm, &port_counters::rx_packets, 42) == 42);
 
   edge->reset();
   CHECK(driver.stop("shield").has_value());

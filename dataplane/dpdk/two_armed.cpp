@@ -10,6 +10,7 @@
 #include <chrono>
 #include <memory>
 #include <thread>
+#include <vector>
 
 namespace glocal::dataplane {
 namespace {
@@ -64,30 +65,33 @@ bool two_armed::run(const decision& lets_pass, const std::function<void()>& is_r
     sink.attach(arm, ports[arm]->way_out(0));
   }
   is_ready();
+  // By the arm they came in by: frames of one burst that the other arm has not taken yet.
+  std::array<std::vector<packet>, 2> waiting;
   for (unsigned idle_rounds = 0; !stopping_;) {
     bool worked = false;
     for (port_id arm = 0; arm < 2; ++arm) {
-      std::array<rte_mbuf*, burst> came;
-      std::array<packet, burst> going;
-      const auto count = receive_burst(ports[arm]->ethdev(), 0, came);
-      const auto now = now_ns();
-      const auto& other = arms_[1 - arm];
-      std::size_t left = 0;
-      for (std::uint16_t i = 0; i < count; ++i) {
-        auto frame = to_packet(came[i], arm);
-        if (answer(frame, arms_[arm], sink, arm))
-          continue;
-        if (!lets_pass(frame.view(), arm == 0, now)) {
-          sink.release(frame);
-          continue;
+      auto& going = waiting[arm];
+      if (going.empty()) {
+        std::array<rte_mbuf*, burst> came;
+        const auto count = receive_burst(ports[arm]->ethdev(), 0, came);
+        const auto now = now_ns();
+        const auto& other = arms_[1 - arm];
+        for (auto* buffer : std::span{came}.first(count)) {
+          auto frame = to_packet(buffer, arm);
+          if (answer(frame, arms_[arm], sink, arm))
+            continue;
+          if (!lets_pass(frame.view(), arm == 0, now)) {
+            sink.release(frame);
+            continue;
+          }
+          set_ethernet_addresses(frame.data, other.edge_mac, other.own_mac);
+          going.push_back(frame);
         }
-        set_ethernet_addresses(frame.data, other.edge_mac, other.own_mac);
-        going[left++] = frame;
+        worked |= count > 0;
       }
-      const auto sent = sink.transmit(static_cast<port_id>(1 - arm), {going.data(), left});
-      for (auto i = sent; i < left; ++i)
-        sink.release(going[i]);
-      worked |= count > 0;
+      const auto sent = sink.transmit(static_cast<port_id>(1 - arm), going);
+      going.erase(going.begin(), going.begin() + static_cast<std::ptrdiff_t>(sent));
+      worked |= sent > 0;
     }
     idle_rounds = worked ? 0 : idle_rounds + 1;
     if (idle_rounds > idle_rounds_before_pause)

@@ -3,7 +3,12 @@
 //
 // The arms are shared-memory ports (net_memif) whose other ends are an edge's. The edge resolves the function's
 // addresses by ARP, which is answered here; frames leave with the edge's address on that arm, so the function needs no
-// tables. Threading: run() has the thread; stop() from any, and from signal handlers.
+// tables.
+//
+// An arm takes nothing until the edge has connected and looked at it once, nor while its ring is full. Nothing is read
+// from the other one then: frames wait in the ring, and what finds no room there the edge counts as `tx_full`.
+//
+// Threading: run() has the thread; stop() from any, and from signal handlers.
 
 #include "base/bytes.hpp"
 #include "base/net.hpp"
