@@ -388,6 +388,21 @@ TEST_CASE("a write that was given up does not take the row of another service's 
   CHECK(w.published(second) == others);
 }
 
+TEST_CASE("the end of a flow whose service had no module does not take the row of a later flow along") {
+  world_with_flow w;
+  REQUIRE(w.execute(store::erase_op{store::table::catalogue, model::keys::service("web")}).ok());
+  REQUIRE(w.execute(store::erase_op{store::table::paths, model::keys::path(w.end.path)}).ok());
+  w.pass(1s);
+  REQUIRE_FALSE(w.e1.directory->find(edge_names::service_module("e1", "web")));
+  const model::flow_record later{"web", "e1", w.end.path + 2, w.end.forward, 0};
+  w.mute("e1", [&] { w.tell(w.end); });
+  // Before the agent asks again.
+  w.put(store::table::catalogue, model::keys::service("web"), model::encode(w.web));
+  w.put(store::table::flows, model::keys::flow(0, later.forward), model::encode(later));
+  w.pass(10s);
+  CHECK(w.published(first) == later);
+}
+
 TEST_CASE("flows that have waited for their path are published, though their rows are more than a batch may have") {
   world w;
   w.publish_service();

@@ -100,7 +100,7 @@ void flow_eraser::settle(const row& asked, const store::op_result& result) {
       keeper_.publish_again(asked.of);
   } else if (asked.version == nobodys_version && result.found) {
     if (const auto record = model::decode<model::flow_record>(result.found->value);
-        record && record->initiator == edge_ && (keeper_.service.empty() || record->service == keeper_.service))
+        record && record->initiator == edge_ && keeper_.answers_for(record->service))
       waiting_.push_front({asked.of, result.found->version});
   }
 }

@@ -20,9 +20,9 @@ public:
   struct keeper {
     std::function<bool(const connection_key&)> is_in_use = [](const connection_key&) { return false; };
     /// Of one that is in use: its row may be gone.
-    std::function<void(const connection_key&)> publish_again;
-    /// Rows of another service are left alone: its module may have decided the tuple since. Empty: any.
-    std::string service{};
+    std::function<void(const connection_key&)> publish_again{};
+    /// Rows of other services are left alone: their modules may have decided the tuple since.
+    std::function<bool(const std::string& service)> answers_for;
   };
 
   flow_eraser(caf::event_based_actor& self, actor_store& store, std::string edge, keeper of_flows);

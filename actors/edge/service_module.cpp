@@ -487,7 +487,8 @@ remembered_flow* service_module::remember(const remembered_flow& flow, std::uint
 
 flow_eraser::keeper service_module::keeper_of_flows() {
   return {[this](const connection_key& of) { return flows_.find(of) != nullptr; },
-          [this](const connection_key& of) { await_publication(*flows_.find(of)); }, settings_.service.name};
+          [this](const connection_key& of) { await_publication(*flows_.find(of)); },
+          [this](const std::string& service) { return service == settings_.service.name; }};
 }
 
 void service_module::forget(const flows_ended& ended) {

@@ -198,8 +198,10 @@ private:
   dataplane::southbound& southbound_;
   const std::shared_ptr<runtime::directory> directory_;
   actor_store store_;
-  /// For flows that end while their service has no module.
-  flow_eraser eraser_{*this, store_, settings_.node, {}};
+  /// For flows that end while their service has no module. One that has come since sees to its rows (left_rows.hpp).
+  flow_eraser eraser_{*this, store_, settings_.node, {.answers_for = [this](const std::string& service) {
+                        return !directory_->find(edge_names::service_module(settings_.node, service));
+                      }}};
   std::vector<dataplane::event> scratch_;
   std::vector<dataplane::trace_record> trace_scratch_;
 
