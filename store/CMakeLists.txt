@@ -10,7 +10,7 @@ glocal_library(glocal_store
   LINKS glocal_base glocal_schema RocksDB::rocksdb)
 
 glocal_test(store_test
-  SOURCES codec_test.cpp due_heap_test.cpp engine_test.cpp few_test.cpp hash_ring_test.cpp local_store_test.cpp memory_register_test.cpp
+  SOURCES codec_test.cpp confirm_rounds_test.cpp due_heap_test.cpp engine_test.cpp few_test.cpp hash_ring_test.cpp local_store_test.cpp memory_register_test.cpp
           merge_pace_test.cpp packed_command_test.cpp placement_test.cpp read_cache_test.cpp
           replica_catch_up_test.cpp replica_codec_test.cpp replica_test.cpp rocksdb_engine_keys_test.cpp rocksdb_engine_merges_test.cpp
           segment_log_test.cpp slot_recovery_test.cpp slot_state_test.cpp slot_table_test.cpp watch_merge_test.cpp

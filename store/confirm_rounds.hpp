@@ -8,6 +8,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -27,10 +28,15 @@ private:
   std::atomic<std::uint64_t> count_;
 };
 
-/// What the slots of a shard ask another node, one question at a time: what comes up meanwhile is the next one. Pure
-/// value.
+/// What the slots of a shard ask another node. A question does not wait for the answer to the one before it: that cost
+/// a read two round trips, and up to four. Pure value.
 class confirm_rounds {
 public:
+  /// Under way at once; beyond that, what comes up waits, and is the next one.
+  static constexpr std::size_t most_questions = 1024;
+  /// Without an answer, after which all of them are taken for lost. Replicas have asked for themselves by then.
+  static constexpr int most_ticks = 20;
+
   /// @param first as epoch_count's: an answer to an earlier life's question answers none of these.
   explicit confirm_rounds(std::uint64_t first) noexcept : number_{first} {}
 
@@ -38,24 +44,26 @@ public:
   void add(slot_id slot, std::uint64_t confirm) { next_.emplace_back(slot, confirm); }
   /// The number to ask with; none when there is nothing to ask, or not yet.
   [[nodiscard]] std::optional<std::uint64_t> ask() {
-    if (next_.empty() || !asked_.empty())
+    if (next_.empty() || asked_.size() >= most_questions)
       return std::nullopt;
-    asked_.swap(next_);
-    ticks_ = 0;
+    asked_.push_back(std::exchange(next_, {}));
     return ++number_;
   }
-  /// Calls `then(slot, confirm)` for all that were part of the question.
+  /// Calls `then(slot, confirm)` for all that were part of the question, or of one before it that has no answer.
   template <class Then>
   void answer(std::uint64_t number, Then&& then) {
-    if (number != number_)
-      return;
-    for (const auto& [slot, confirm] : std::exchange(asked_, {}))
-      then(slot, confirm);
+    // One that was never asked is further back than any, modulo 2^64.
+    for (const auto later = number_ - number; asked_.size() > later; asked_.pop_front()) {
+      ticks_ = 0;
+      for (const auto& [slot, confirm] : asked_.front())
+        then(slot, confirm);
+    }
   }
-  /// Time passes. What is not answered after some ticks is taken for lost; replicas ask for themselves then.
   void tick() noexcept {
-    if (++ticks_ > most_ticks)
+    if (asked_.empty() || ++ticks_ > most_ticks) {
       asked_.clear();
+      ticks_ = 0;
+    }
   }
   void forget() noexcept {
     next_.clear();
@@ -63,11 +71,13 @@ public:
   }
 
 private:
-  static constexpr int most_ticks = 3;
+  using question = std::vector<std::pair<slot_id, std::uint64_t>>;
 
+  /// Of the last question.
   std::uint64_t number_;
   int ticks_ = 0;
-  std::vector<std::pair<slot_id, std::uint64_t>> next_, asked_;
+  question next_;
+  std::deque<question> asked_;
 };
 
 } // namespace glocal::store

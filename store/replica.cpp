@@ -65,7 +65,7 @@ void replica::settle(actions& out) {
     apply_committed();
   if (std::exchange(acknowledged_, false))
     advance_commit();
-  if (!reads_.empty() && confirming_.empty()) // else they go together when the round under way has ended
+  if (!reads_.empty() && reads_.back().confirm > confirm_)
     start_confirmation();
   if (role_ == replica_role::primary)
     for (auto& [who, to] : peers_)
@@ -323,10 +323,8 @@ void replica::step_down() {
   // They may be in a log that survives: nobody knows yet (rule 7).
   for (const auto& waiting : std::exchange(pending_, {}))
     refuse(waiting.request, store_error::timeout);
-  confirming_.insert(confirming_.end(), std::make_move_iterator(reads_.begin()), std::make_move_iterator(reads_.end()));
-  reads_.clear();
-  for (const auto& waiting : std::exchange(confirming_, {}))
-    std::visit([&](const auto& asked) { refuse(asked.request, store_error::unavailable); }, waiting);
+  for (const auto& waiting : std::exchange(reads_, {}))
+    std::visit([&](const auto& asked) { refuse(asked.request, store_error::unavailable); }, waiting.what);
 }
 
 void replica::on(placement_event& event) {

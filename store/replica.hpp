@@ -167,6 +167,11 @@ private:
     request_id request = 0;
   };
   using read = std::variant<batch_event, scan_event>;
+  struct waiting_read {
+    /// The first round that begins after it came.
+    std::uint64_t confirm = 0;
+    read what;
+  };
   struct lease_time {
     duration deadline{};
     bool ending = false;
@@ -292,7 +297,7 @@ private:
   void start_confirmation();
   void check_confirmation();
   void repeat_confirmation();
-  void answer(read& confirmed);
+  void answer(const read& confirmed);
   void refuse(request_id request, store_error why) { out_.emplace_back(refuse_action{request, why}); }
   void apply_committed();
   [[nodiscard]] log_index send_for_rows() const noexcept;
@@ -355,7 +360,7 @@ private:
   few_queue<pending_write> pending_;
   actions out_;
   std::uint64_t confirm_echo_ = 0;
-  std::vector<read> reads_, confirming_;
+  few_queue<waiting_read> reads_;
   /// Grows as long as this lives, whatever the epoch: a late answer confirms no later read.
   std::uint64_t confirm_ = 0;
   /// To whom its place goes. Until that has happened, or was in vain, it takes no writes: none is then under way when

@@ -124,29 +124,23 @@ void replica::queue_read(read waiting) {
     return answer(waiting);
   if (reads_.size() >= options_.max_waiting_reads)
     return refuse(request, store_error::overloaded);
-  reads_.push_back(std::move(waiting));
+  if (reads_.empty())
+    confirms_since_ = time_;
+  reads_.push_back({confirm_ + 1, std::move(waiting)});
 }
 
-/// Asks every member whether this is still its primary; all reads that wait until then are answered by one round. No
-/// member of a later view can confirm ours, and no later view leaves out all members of this one, so nothing was
+/// Asks every member whether this is still its primary; all reads that have come until then are answered by one round.
+/// No member of a later view can confirm ours, and no later view leaves out all members of this one, so nothing was
 /// acknowledged elsewhere that these reads would miss.
 void replica::start_confirmation() {
-  confirming_ = std::exchange(reads_, {});
   ++confirm_;
-  confirms_since_ = time_;
-  bool is_asked = false;
-  for (auto& [who, to] : peers_)
-    if (to.epochs != 0)
-      is_asked = true; // its node is, for all slots at once
-    else
-      replicate(who, to, true);
-  if (is_asked)
+  if (view_->view.members.size() > 1) // their nodes are asked, for all slots at once
     out_.emplace_back(confirm_action{confirm_});
   check_confirmation();
 }
 
 void replica::vouch(const node_name& node, std::uint64_t epochs, std::uint64_t confirm) {
-  if (role_ != replica_role::primary || confirming_.empty())
+  if (role_ != replica_role::primary || reads_.empty())
     return;
   for (auto& [who, to] : peers_) {
     if (who.node != node || to.confirmed >= confirm)
@@ -161,7 +155,7 @@ void replica::vouch(const node_name& node, std::uint64_t epochs, std::uint64_t c
 
 /// An answer was lost, or the node that was asked is not the member's any more.
 void replica::repeat_confirmation() {
-  if (confirming_.empty() || since(confirms_since_) < options_.heartbeat)
+  if (reads_.empty() || since(confirms_since_) < options_.heartbeat)
     return;
   confirms_since_ = time_;
   for (auto& [who, to] : peers_)
@@ -170,18 +164,17 @@ void replica::repeat_confirmation() {
 }
 
 void replica::check_confirmation() {
-  while (!confirming_.empty()) {
-    if (least_of_voters(&peer::confirmed, confirm_) < confirm_)
-      return;
-    for (auto& confirmed : std::exchange(confirming_, {}))
-      answer(confirmed);
-    if (!reads_.empty())
-      start_confirmation();
+  if (reads_.empty())
+    return;
+  const auto confirmed = least_of_voters(&peer::confirmed, confirm_);
+  for (; !reads_.empty() && reads_.front().confirm <= confirmed; reads_.pop_front()) {
+    answer(reads_.front().what);
+    confirms_since_ = time_;
   }
 }
 
-void replica::answer(read& confirmed) {
-  if (auto* scan = std::get_if<scan_event>(&confirmed)) {
+void replica::answer(const read& confirmed) {
+  if (const auto* scan = std::get_if<scan_event>(&confirmed)) {
     out_.emplace_back(table_.scan(*scan));
     return;
   }

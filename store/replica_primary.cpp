@@ -127,8 +127,7 @@ void replica::tick_primary() {
 /// Of a primary with which all is as it should be; any other looks at every tick.
 replica::duration replica::primary_due() const {
   const auto last = log_.last().index;
-  if (!serving() || commit_ != last || succession_ || !reads_.empty() || !confirming_.empty() || !is_in_place() ||
-      table_.has_lapsed_rows())
+  if (!serving() || commit_ != last || succession_ || !reads_.empty() || !is_in_place() || table_.has_lapsed_rows())
     return {};
   auto due = read_at_ + options_.refresh;
   for (const auto& [who, to] : peers_) {

@@ -48,6 +48,16 @@ TEST_CASE("the members' nodes confirm a read, and the members themselves where a
     subject.settle();
     CHECK(subject.answer() == nullptr);
   }
+  SECTION("a read comes while the one before it waits, and is not answered with that") {
+    subject.nobody_vouches = true;
+    CHECK_FALSE(read());
+    CHECK_FALSE(read());
+    for (const auto* name : {"b", "c"})
+      subject.replicas.at("a")->vouch(name, subject.epochs.at(name)->now(), 2);
+    subject.feed("a", spare_time_event{});
+    CHECK(subject.results.contains(subject.last_request - 1));
+    CHECK(subject.answer() == nullptr);
+  }
 }
 
 TEST_CASE("a change of the register that is heard of before its answer makes a primary all the same") {

@@ -519,3 +519,24 @@ TEST_CASE("under random faults every key has one winner that all are told, and c
   CHECK(copy.last_mark() == watch_event::kind::live);
   CHECK(second_copy.last_mark() == watch_event::kind::live);
 }
+
+TEST_CASE_METHOD(faulty_cluster, "a read takes one round trip between store nodes, also while others are under way") {
+  const auto key = key_at("s2", table::paths);
+  REQUIRE(op(store::put_op{table::paths, key, "there"})->ok());
+  sim.network().set_faults([](const runtime::frame_event& frame) -> runtime::frame_verdict {
+    return {false, frame.from != "e1" && frame.to != "e1" ? 20ms : 0ms};
+  });
+  const auto pass = [&](std::chrono::milliseconds time) {
+    for (; time > 0ms; time -= 1ms)
+      sim.advance(1ms);
+  };
+  const auto first = start_op(store::get_op{table::paths, key});
+  pass(10ms);
+  const auto second = start_op(store::get_op{table::paths, key});
+  pass(35ms);
+  CHECK(first->has_value());
+  CHECK_FALSE(second->has_value());
+  pass(10ms);
+  REQUIRE(second->has_value());
+  CHECK((**second)->found->value == "there");
+}
