@@ -30,23 +30,33 @@ public:
   static constexpr int longest_factor = 8;
   /// It takes so many seconds to become one second shorter again.
   static constexpr int decay_divisor = 2;
+  /// For so long it stays twice what the last answer took. Else it would be short again whenever a far node is asked
+  /// next: a client shuns one that it gave up for a second, and an edge that is idle asks every three.
+  static constexpr std::chrono::seconds last_answer_holds{10};
 
   explicit attempt_timeout(std::chrono::milliseconds least) : least_{least} {}
 
   [[nodiscard]] std::chrono::milliseconds at(store::timestamp now) const noexcept {
-    return std::max(least_, std::chrono::ceil<std::chrono::milliseconds>(raised_to_ - (now - raised_) / decay_divisor));
+    const auto by_last = now - answered_ < last_answer_holds ? last_wanted_ : store::timestamp::duration{};
+    return std::max(least_, std::chrono::ceil<std::chrono::milliseconds>(std::max(by_last, by_slowest(now))));
   }
   void answered(store::timestamp sent, store::timestamp now) noexcept {
-    if (const auto wanted = 2 * (now - sent); wanted > at(now)) {
-      raised_to_ = std::min<store::timestamp::duration>(wanted, longest_factor * least_);
+    last_wanted_ = std::min<store::timestamp::duration>(2 * (now - sent), longest_factor * least_);
+    answered_ = now;
+    if (last_wanted_ > by_slowest(now)) {
+      raised_to_ = last_wanted_;
       raised_ = now;
     }
   }
 
 private:
+  [[nodiscard]] store::timestamp::duration by_slowest(store::timestamp now) const noexcept {
+    return raised_to_ - (now - raised_) / decay_divisor;
+  }
+
   std::chrono::milliseconds least_;
-  store::timestamp::duration raised_to_{};
-  store::timestamp raised_{};
+  store::timestamp::duration raised_to_{}, last_wanted_{};
+  store::timestamp raised_{}, answered_{};
 };
 
 class attempts {

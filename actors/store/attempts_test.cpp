@@ -21,6 +21,27 @@ TEST_CASE("a time-out is twice the slowest recent answer, within bounds") {
   CHECK(timeout.at(now) == 4800ms);
 }
 
+TEST_CASE("a time-out stays long for a while where no quicker answer has come") {
+  constexpr store::timestamp now{1h};
+  attempt_timeout timeout{600ms};
+  timeout.answered(now - 700ms, now);
+  CHECK(timeout.at(now + 9s) == 1400ms);
+  CHECK(timeout.at(now + 11s) == 600ms);
+}
+
+TEST_CASE_METHOD(faulty_cluster,
+                 "a client that is far from nodes that are far apart is served, though it asks seldom") {
+  const store::get_op get{store::table::paths, key_at("s2", store::table::paths)};
+  // To the primary, to its backups and back: a little more than a first attempt has.
+  sim.network().set_faults([](const runtime::frame_event&) -> runtime::frame_verdict { return {false, 160ms}; });
+  for (int i = 0; i < 5; ++i)
+    (void)op(get);
+  for (int i = 0; i < 5; ++i) {
+    sim.advance(3s);
+    CHECK(op(get).has_value());
+  }
+}
+
 /// Each node takes `service` for a request of the edge, one after the other, whether or not anybody still waits for it.
 struct slow_cluster : faulty_cluster {
   void serve_in(std::chrono::milliseconds service) {
