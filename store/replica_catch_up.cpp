@@ -77,13 +77,18 @@ void replica::catch_up(const member& who, peer& to, bool force) {
 }
 
 /// In rounds, each of what was committed when it began: after a short one little is left. Source: Ongaro, Consensus:
-/// Bridging Theory and Practice, 4.2.1.
+/// Bridging Theory and Practice, 4.2.1. Over a long link no round is short, and what is left is looked at itself.
 void replica::note_progress(peer& of) {
   auto& behind = *of.behind;
   if (behind.snapshot || of.probing)
     return;
   const bool ends_round = behind.turn && of.match >= behind.goal;
-  if (of.match >= commit_ || (ends_round && since(behind.round_began) < options_.drop_after / 2)) {
+  const auto is_one_message_left = [&] {
+    return of.match >= log_.base().index &&
+           of.match + log_.slice(of.match + 1, options_.message_entries, options_.message_bytes).size() >= commit_;
+  };
+  if (of.match >= commit_ ||
+      (ends_round && (since(behind.round_began) < options_.drop_after / 2 || is_one_message_left()))) {
     of.behind.reset();
   } else if (ends_round) {
     behind.goal = commit_;

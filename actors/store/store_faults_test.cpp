@@ -540,3 +540,19 @@ TEST_CASE_METHOD(faulty_cluster, "a read takes one round trip between store node
   REQUIRE(second->has_value());
   CHECK((**second)->found->value == "there");
 }
+
+TEST_CASE_METHOD(faulty_cluster, "a node on the other side of the world catches up, though writes never pause") {
+  const auto key = key_at("s1", table::paths);
+  kill("s3");
+  for (int i = 0; i < 100; ++i) // more than it could be sent at once when it is back
+    REQUIRE(op(store::put_op{table::paths, key, std::to_string(i)})->ok());
+  sim.network().set_faults([](const runtime::frame_event& frame) -> runtime::frame_verdict {
+    return {false, frame.from == "s3" || frame.to == "s3" ? 160ms : 0ms};
+  });
+  start("s3");
+  for (auto waited = 0ms; !whole(); waited += 40ms) {
+    REQUIRE(waited < 20s);
+    (void)start_op(store::put_op{table::paths, key, "next"});
+    sim.advance(40ms);
+  }
+}
