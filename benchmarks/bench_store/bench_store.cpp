@@ -32,6 +32,7 @@ struct arguments {
   double seconds = 10;
   std::size_t fail_overs = 0, upkeep_rows = 0, nodes = 3, slots = 64, reserve_mib = 1024, memory_mib = 0;
   std::size_t most_peak_mib = 0;
+  unsigned round_trip_ms = 0;
   bool as_json = false, smoke = false, with_leader = false, each_second = false, pinned = false, merging = false;
   std::string program;
   std::vector<std::string> only{"glocal", "bare", "etcd", "redis"}, chores = chore_names();
@@ -39,6 +40,17 @@ struct arguments {
 
 bool wants(const arguments& given, const std::string& name) {
   return std::ranges::find(given.only, name) != given.only.end();
+}
+
+test::store_processes_options cluster_of(const arguments& given, std::vector<std::string> etcd) {
+  return {.program = given.program,
+          .nodes = given.nodes,
+          .slots = given.slots,
+          .etcd = std::move(etcd),
+          .round_trip = std::chrono::milliseconds{given.round_trip_ms},
+          .memory_mib = given.memory_mib,
+          .reserve_mib = given.reserve_mib,
+          .pinned = given.pinned};
 }
 
 json row_of(const load_result& result) {
@@ -144,13 +156,7 @@ void print_table(const json& rows) {
 /// A table's rows are printed as they come: each may take a minute.
 void run_upkeep(const arguments& given, json& rows) {
   const test::etcd_cluster etcd;
-  test::store_processes cluster{{.program = given.program,
-                                 .nodes = given.nodes,
-                                 .slots = given.slots,
-                                 .etcd = etcd.endpoints(),
-                                 .memory_mib = given.memory_mib,
-                                 .reserve_mib = given.reserve_mib,
-                                 .pinned = given.pinned}};
+  test::store_processes cluster{cluster_of(given, etcd.endpoints())};
   cluster.await_whole(60s);
   auto load = given.plan;
   load.op = operation::put; // the state keeps its size
@@ -181,17 +187,15 @@ void run(const arguments& given, json& rows) {
     throw std::runtime_error{"reads make nothing to merge; give --merging an --op that writes"};
   if (given.upkeep_rows > 0)
     return run_upkeep(given, rows);
+  if (given.round_trip_ms > 0 && (wants(given, "bare") || wants(given, "etcd") || wants(given, "redis")))
+    throw std::runtime_error{"only glocal's links can be made long; give --rtt with --only glocal"};
   // First: a disk that discards what a store's files had keeps syncs waiting for a while.
   std::vector<load_result> others;
   if (wants(given, "bare"))
     others.push_back(run_bare(given.plan));
   load_result ours;
   if (wants(given, "glocal")) {
-    test::store_processes cluster{{.program = given.program,
-                                   .slots = given.slots,
-                                   .memory_mib = given.memory_mib,
-                                   .reserve_mib = given.reserve_mib,
-                                   .pinned = given.pinned}};
+    test::store_processes cluster{cluster_of(given, {})};
     cluster.await_whole(60s);
     load_keys(cluster, given.plan);
     if (given.merging) {
@@ -216,12 +220,7 @@ void run(const arguments& given, json& rows) {
     return;
   // With a register that outlives any node.
   test::etcd_cluster etcd;
-  test::store_processes cluster{{.program = given.program,
-                                 .slots = given.slots,
-                                 .etcd = etcd.endpoints(),
-                                 .memory_mib = given.memory_mib,
-                                 .reserve_mib = given.reserve_mib,
-                                 .pinned = given.pinned}};
+  test::store_processes cluster{cluster_of(given, etcd.endpoints())};
   cluster.await_whole(60s);
   for (std::size_t i = 0; i < given.fail_overs; ++i) {
     auto plan = given.plan;
@@ -248,7 +247,7 @@ int main(int argc, char** argv) {
                "each write, under the same load in the same run.\n"
                "Examples:\n  bench_store --op put_if_absent --clients 1024 --seconds 10 --json\n"
                "  bench_store --op get --only glocal\n  bench_store --only none --fail-over 5 --clients 64\n"
-               "  bench_store --clients 64 --only glocal,bare\n"
+               "  bench_store --clients 64 --only glocal,bare\n  bench_store --rtt 40 --only glocal\n"
                "  bench_store --op churn --keys 1000000 --rate 65000 --merging --seconds 60 --only glocal\n"
                "  bench_store --upkeep 4000000 --rate 20000 --chores restart,wipe\n"
                "  bench_store --upkeep 20000000 --memory 256 --rate 5000"};
@@ -312,6 +311,9 @@ int main(int argc, char** argv) {
   app.add_option("--only", given.only,
                  "Of glocal, bare (its messages and syncs without a store), etcd, redis; none for fail-overs alone")
       ->delimiter(',');
+  app.add_option("--rtt", given.round_trip_ms,
+                 "Milliseconds of a round trip between any two store nodes; client and etcd are beside each")
+      ->check(CLI::Range(0, 10'000));
   app.add_option("--glocald", given.program, "The node's program")->capture_default_str();
   app.add_flag("--pin", given.pinned, "Deal the processors out to glocal's client and nodes (cpu_set)");
   app.add_flag("--merging", given.merging,
@@ -339,11 +341,8 @@ int main(int argc, char** argv) {
     return 1;
   }
   if (given.as_json)
-    std::cout << json{{"clients", given.plan.clients},
-                      {"batch", given.plan.batch},
-                      {"pinned", given.pinned},
-                      {"merging", given.merging},
-                      {"rows", rows}}
+    std::cout << json{{"clients", given.plan.clients}, {"batch", given.plan.batch}, {"pinned", given.pinned},
+                      {"rtt_ms", given.round_trip_ms}, {"merging", given.merging},  {"rows", rows}}
                      .dump(2)
               << '\n';
   else if (given.upkeep_rows == 0)

@@ -35,9 +35,10 @@ target_precompile_headers(glocal-soak REUSE_FROM glocal_caf_pch)
 target_compile_definitions(glocal-soak PRIVATE
   GLOCALD="$<TARGET_FILE:glocald>" FAILING_DISK="$<TARGET_FILE:glocal_failing_disk>")
 add_dependencies(glocal-soak glocald glocal_failing_disk)
-# Two minutes, and about one with cold rows; scripts/soak runs as long as a million operations take.
+# Two minutes, and about one each with cold rows and over long links; scripts/soak runs as long as a million operations take.
 add_test(NAME store_soak_3 COMMAND glocal-soak --nodes 3 --seconds 60)
 add_test(NAME store_soak_5 COMMAND glocal-soak --nodes 5 --seconds 60)
 add_test(NAME store_soak_cold COMMAND glocal-soak --cold --operations 50000 --calm 2000)
-glocal_cluster_tests(store_soak_3 store_soak_5 store_soak_cold SECONDS 60)
-set_tests_properties(store_soak_3 store_soak_5 store_soak_cold PROPERTIES TIMEOUT 400)
+add_test(NAME store_soak_far COMMAND glocal-soak --rtt 20 --faults far,slow,kill,wipe,stop,isolate --seconds 45)
+glocal_cluster_tests(store_soak_3 store_soak_5 store_soak_cold store_soak_far SECONDS 60)
+set_tests_properties(store_soak_3 store_soak_5 store_soak_cold store_soak_far PROPERTIES TIMEOUT 400)

@@ -4,7 +4,8 @@
 // While the file that GLOCAL_DISK_FAULT names is there, writes and syncs of files that it is about fail. It holds an
 // errno and a part of their path: "28 .store-log/". With EINVAL only writes past the kernel's cache fail, as those do
 // whose blocks a file system does not like. With ETIMEDOUT none fails: they wait until the file is gone, and so do
-// reads, as if the kernel had nothing of it in its cache.
+// reads, as if the kernel had nothing of it in its cache. With ETIME syncs and such reads take as long as those of a
+// spinning disk that others use, too.
 
 #include <cerrno>
 #include <cstddef>
@@ -49,18 +50,23 @@ int fault_of(int fd, bool is_write) {
   return what != EINVAL || (is_write && passes_cache(fd)) ? what : 0;
 }
 
-int fault_after_hang(int fd, bool is_write) {
+constexpr useconds_t slow_sync = 100'000, slow_read = 8000;
+
+/// @param when_slow how long it takes then.
+int fault_after_wait(int fd, bool is_write, useconds_t when_slow) {
   constexpr useconds_t between_looks = 5000;
   auto fault = fault_of(fd, is_write);
   for (; fault == ETIMEDOUT; fault = fault_of(fd, is_write))
     ::usleep(between_looks);
-  return fault;
+  if (fault == ETIME && when_slow > 0)
+    ::usleep(when_slow);
+  return fault == ETIME ? 0 : fault;
 }
 
 template <class Result, class... Arguments>
 Result unless_it_fails(const char* name, int fd, Arguments... arguments) {
   constexpr bool is_write = sizeof...(arguments) > 0;
-  if (const auto fault = fault_after_hang(fd, is_write); fault != 0) {
+  if (const auto fault = fault_after_wait(fd, is_write, is_write ? 0 : slow_sync); fault != 0) {
     errno = fault;
     return -1;
   }
@@ -81,11 +87,11 @@ ssize_t pwrite64(int fd, const void* from, size_t size, off64_t offset) {
   return unless_it_fails<ssize_t>("pwrite64", fd, from, size, offset);
 }
 ssize_t pread(int fd, void* to, size_t size, off_t offset) {
-  (void)fault_after_hang(fd, false);
+  (void)fault_after_wait(fd, false, slow_read);
   return next<ssize_t (*)(int, void*, size_t, off_t)>("pread")(fd, to, size, offset);
 }
 ssize_t preadv2(int fd, const iovec* to, int count, off_t offset, int flags) {
-  if ((flags & RWF_NOWAIT) != 0 && fault_of(fd, false) == ETIMEDOUT) {
+  if (const auto fault = (flags & RWF_NOWAIT) != 0 ? fault_of(fd, false) : 0; fault == ETIMEDOUT || fault == ETIME) {
     errno = EAGAIN;
     return -1;
   }

@@ -7,6 +7,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include <algorithm>
 #include <cstdio>
 #include <functional>
 #include <random>
@@ -27,6 +28,7 @@ constexpr std::size_t small_memory_mib = 64, large_value_bytes = std::size_t{16}
 struct plan {
   std::size_t nodes = 3, operations = 0, clients = 32, calm = 500;
   double seconds = 0;
+  unsigned round_trip_ms = 0;
   std::uint64_t seed = 1;
   bool cold = false;
   std::vector<std::string> faults;
@@ -40,6 +42,7 @@ public:
                                                    .slots = 32,
                                                    .etcd = etcd_.endpoints(),
                                                    .relays = true,
+                                                   .round_trip = std::chrono::milliseconds{what.round_trip_ms},
                                                    .memory_mib = what.cold ? small_memory_mib : 0,
                                                    .failing_disk = FAILING_DISK}} {
     cluster_.await_whole(patience);
@@ -88,6 +91,8 @@ public:
         {"wipe", [](soak& in, workload& load) { return in.kill(load, true); }},
         {"stop", [](soak& in, workload& load) { return in.stop(load); }},
         {"hang", [](soak& in, workload& load) { return in.hang(load); }},
+        {"slow", [](soak& in, workload& load) { return in.slow_down(load); }},
+        {"far", [](soak& in, workload& load) { return in.send_away(load); }},
         {"cut", [](soak& in, workload& load) { return in.cut(load); }},
         {"isolate", [](soak& in, workload& load) { return in.isolate(load); }},
         {"all", [](soak& in, workload& load) { return in.kill_all(load); }},
@@ -145,6 +150,22 @@ private:
     cluster_.mend_disk(node);
     return name(node) + "'s disk hung";
   }
+  std::string slow_down(const workload& load) {
+    const auto node = victim();
+    cluster_.slow_disk(node);
+    load.await_progress(progress_in_fault, patience);
+    cluster_.mend_disk(node);
+    return name(node) + "'s disk slow";
+  }
+  /// From a heartbeat's half to more than the time after which a silent member is dropped.
+  std::string send_away(const workload& load) {
+    const auto node = victim();
+    const auto detour = 25ms * (1 << random_() % 6);
+    cluster_.set_detour(node, detour);
+    load.await_progress(progress_in_fault, patience);
+    cluster_.set_detour(node, 0ms);
+    return name(node) + " " + std::to_string(detour.count()) + " ms further away";
+  }
   std::string cut(const workload& load) {
     const auto one = victim();
     const auto other = (one + 1 + random_() % (cluster_.size() - 1)) % cluster_.size();
@@ -188,16 +209,19 @@ private:
 int main(int argc, char** argv) {
   CLI::App app{
       "Runs real store nodes with a real etcd under load, kills, stops, wipes and cuts them off one after the\n"
-      "other or lets their disks hang, and checks that every key's history is linearizable:\nnothing acknowledged is "
-      "lost."};
+      "other, lengthens their links, or lets their disks hang or be slow, and checks that every key's history is\n"
+      "linearizable: nothing acknowledged is lost."};
   app.footer("Examples:\n  glocal-soak --operations 1000000\n  glocal-soak --nodes 5 --seconds 120 --seed 7\n"
+             "  glocal-soak --rtt 40 --faults far,slow,kill\n"
              "  glocal-soak --faults kill,isolate --seconds 60\n  glocal-soak --cold --operations 100000\n"
              "Exit codes: 0 all held; 1 a history is not linearizable, or the store did not come back; 2 usage.");
   plan what;
   std::vector<std::string> names;
   for (const auto& [name, fault] : soak::known_faults())
     names.push_back(name);
-  what.faults = names;
+  // Those two hold all clients up for seconds, in which the others strike many times.
+  std::ranges::copy_if(names, std::back_inserter(what.faults),
+                       [](auto& name) { return name != "far" && name != "slow"; });
   app.add_option("--nodes", what.nodes, "Store nodes")->check(CLI::Range(3, 9))->capture_default_str();
   app.add_option("--operations", what.operations, "Acknowledged, until it ends");
   app.add_option("--seconds", what.seconds, "Until it ends; 60 when neither is given");
@@ -206,8 +230,11 @@ int main(int argc, char** argv) {
       ->capture_default_str();
   app.add_option("--calm", what.calm, "Operations between two faults")->capture_default_str();
   app.add_flag("--cold", what.cold, "Twice as many rows as the nodes' memory holds, which are wanted again in turn");
+  app.add_option("--rtt", what.round_trip_ms, "Milliseconds of a round trip between any two store nodes, all the time")
+      ->check(CLI::Range(0, 10'000));
   app.add_option("--seed", what.seed, "Of the choice of operations and faults")->capture_default_str();
-  app.add_option("--faults", what.faults, "Some of " + CLI::detail::join(names, ", "))
+  app.add_option("--faults", what.faults,
+                 "Some of " + CLI::detail::join(names, ", ") + "; default: all but far and slow")
       ->delimiter(',')
       ->check(CLI::IsMember(names));
   try {

@@ -6,6 +6,7 @@
 
 #include <arpa/inet.h>
 #include <fcntl.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
@@ -13,6 +14,9 @@
 
 namespace glocal::test {
 namespace {
+
+/// Under way on a long link: what Linux lets a connection have unacknowledged (net.ipv4.tcp_wmem).
+constexpr std::size_t window_bytes = std::size_t{4} << 20;
 
 sockaddr_in at(const std::string& address, std::uint16_t port) {
   sockaddr_in out{};
@@ -27,6 +31,10 @@ sockaddr_in at(const std::string& address, std::uint16_t port) {
 }
 
 } // namespace
+
+bool link_relays::direction::takes_more(clock::time_point now) const {
+  return !ended && !has_arrived(now) && size < window_bytes;
+}
 
 link_relays::link_relays() : wake_{::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)} {
   if (wake_ < 0)
@@ -81,6 +89,14 @@ void link_relays::mend_all() {
   wake();
 }
 
+void link_relays::set_round_trip(std::size_t one, std::size_t other, std::chrono::microseconds time) {
+  {
+    const std::lock_guard guard{mutex_};
+    delays_[{one, other}] = delays_[{other, one}] = time / 2;
+  }
+  wake();
+}
+
 void link_relays::wake() const {
   const std::uint64_t one = 1;
   (void)!::write(wake_, &one, sizeof one);
@@ -98,6 +114,8 @@ void link_relays::run() {
     polled.assign({{wake_, POLLIN, 0}});
     at_listener.clear();
     at_end.clear();
+    const auto now = clock::now();
+    auto next_due = now + std::chrono::hours{1};
     {
       const std::lock_guard guard{mutex_};
       if (ending_)
@@ -107,19 +125,24 @@ void link_relays::run() {
           polled.push_back({each.socket, POLLIN, 0});
           at_listener.push_back(&each);
         }
-      for (auto& each : connections_)
+      for (auto& each : connections_) {
+        each.delay = delays_[each.which];
         for (std::size_t end = 0; end < 2; ++end) {
           const auto& out = each.passing[1 - end];
-          const auto& in = each.passing[end];
-          const auto events =
-              static_cast<short>((in.begin == in.end && !in.ended ? POLLIN : 0) | (out.begin < out.end ? POLLOUT : 0));
+          const auto events = static_cast<short>((each.passing[end].takes_more(now) ? POLLIN : 0) |
+                                                 (out.has_arrived(now) ? POLLOUT : 0));
+          if (!out.pieces.empty() && !out.has_arrived(now))
+            next_due = std::min(next_due, out.pieces.front().due);
           if (events != 0 && !is_cut(each.which)) {
             polled.push_back({each.ends[end], events, 0});
             at_end.emplace_back(&each, end);
           }
         }
+      }
     }
-    if (::poll(polled.data(), polled.size(), -1) < 0 && errno != EINTR)
+    const auto wait = std::chrono::nanoseconds{next_due - now}.count();
+    const timespec longest{wait / 1'000'000'000, wait % 1'000'000'000};
+    if (::ppoll(polled.data(), polled.size(), &longest, nullptr) < 0 && errno != EINTR)
       return;
     std::uint64_t ignored = 0;
     (void)!::read(wake_, &ignored, sizeof ignored);
@@ -153,6 +176,9 @@ void link_relays::take_on(const listener& from) {
       ::close(far);
     return;
   }
+  const int on = 1;
+  for (const int end : {near, far}) // or the relay would add waits for delayed acknowledgements
+    (void)::setsockopt(end, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
   auto& made = connections_.emplace_back();
   made.which = from.which;
   made.ends = {near, far};
@@ -161,22 +187,31 @@ void link_relays::take_on(const listener& from) {
 void link_relays::pump(connection& through, std::size_t end, short events) {
   auto& in = through.passing[end];
   auto& out = through.passing[1 - end];
-  if ((events & POLLOUT) != 0 && out.begin < out.end) {
-    const auto sent = ::send(through.ends[end], out.bytes.data() + out.begin, out.end - out.begin, MSG_NOSIGNAL);
+  const auto now = clock::now();
+  while ((events & POLLOUT) != 0 && out.has_arrived(now)) {
+    auto& bytes = out.pieces.front().bytes;
+    const auto sent = ::send(through.ends[end], bytes.data(), bytes.size(), MSG_NOSIGNAL);
     if (sent < 0 && errno != EAGAIN)
       through.broken = true;
-    out.begin += static_cast<std::size_t>(std::max<ssize_t>(sent, 0));
+    if (sent < 0)
+      break;
+    out.size -= static_cast<std::size_t>(sent);
+    if (bytes.erase(0, static_cast<std::size_t>(sent)).empty())
+      out.pieces.pop_front();
   }
-  if ((events & (POLLIN | POLLHUP | POLLERR)) != 0 && in.begin == in.end && !in.ended) {
-    const auto got = ::recv(through.ends[end], in.bytes.data(), in.bytes.size(), 0);
+  if ((events & (POLLIN | POLLHUP | POLLERR)) != 0 && in.takes_more(now)) {
+    std::array<char, 65536> room;
+    const auto got = ::recv(through.ends[end], room.data(), room.size(), 0);
     if (got < 0 && errno != EAGAIN)
       through.broken = true;
-    in.begin = 0;
-    in.end = static_cast<std::size_t>(std::max<ssize_t>(got, 0));
+    if (got > 0) {
+      in.pieces.push_back({now + through.delay, {room.data(), static_cast<std::size_t>(got)}});
+      in.size += static_cast<std::size_t>(got);
+    }
     in.ended = got == 0;
   }
   // An end that has closed and been read to the last byte closes the other too.
-  const auto drained = [](const direction& each) { return each.ended && each.begin == each.end; };
+  const auto drained = [](const direction& each) { return each.ended && each.pieces.empty(); };
   if (drained(in) || drained(out))
     through.broken = true;
 }

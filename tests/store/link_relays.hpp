@@ -1,12 +1,15 @@
 #pragma once
-// TCP relays between processes on loopback: the links that a test cuts. While a link is cut, nothing of it is read,
-// taken on or passed on, as on a cable that drops every packet; what was under way arrives after it is mended.
+// TCP relays between processes on loopback: the links that a test cuts or lengthens. While a link is cut, nothing of it
+// is read, taken on or passed on, as on a cable that drops every packet; what was under way arrives after it is mended.
+// A long link delays bytes and keeps their order. It has no handshake to wait for, no slow start and no loss.
 //
 // Threading: one thread of its own; members may be called from any.
 
 #include <array>
+#include <chrono>
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <mutex>
 #include <set>
 #include <string>
@@ -30,20 +33,33 @@ public:
   std::uint16_t add(link which, const std::string& address, std::uint16_t port);
   /// Both directions between two nodes, whoever dialled.
   void cut(std::size_t one, std::size_t other);
+  /// Of those that are cut.
   void mend_all();
+  /// For what is sent from now on, half of it each way.
+  void set_round_trip(std::size_t one, std::size_t other, std::chrono::microseconds time);
 
 private:
+  using clock = std::chrono::steady_clock;
+
   struct listener {
     link which;
     int socket = -1;
     std::string address;
     std::uint16_t port = 0;
   };
+  struct piece {
+    clock::time_point due;
+    std::string bytes;
+  };
   /// What was read at one end and not yet written at the other.
   struct direction {
-    std::array<char, 65536> bytes;
-    std::size_t begin = 0, end = 0;
+    std::deque<piece> pieces;
+    std::size_t size = 0;
     bool ended = false;
+
+    [[nodiscard]] bool has_arrived(clock::time_point now) const { return !pieces.empty() && pieces.front().due <= now; }
+    /// Not while its receiver is behind.
+    [[nodiscard]] bool takes_more(clock::time_point now) const;
   };
   struct connection {
     link which;
@@ -51,6 +67,7 @@ private:
     std::array<int, 2> ends{-1, -1};
     /// By the end it was read from.
     std::array<direction, 2> passing;
+    clock::duration delay{};
     bool broken = false;
   };
 
@@ -65,6 +82,8 @@ private:
   std::deque<listener> listeners_;
   std::deque<connection> connections_;
   std::set<link> cut_;
+  /// One way.
+  std::map<link, clock::duration> delays_;
   bool ending_ = false;
   int wake_ = -1;
   std::thread thread_;

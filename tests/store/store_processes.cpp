@@ -45,9 +45,11 @@ store_processes::store_processes(store_processes_options options)
   directory_ = made;
   for (std::size_t i = 0; i <= size(); ++i)
     ports_.emplace_back(address(i));
-  if (options_.relays)
+  if (options_.relays || options_.round_trip > 0ms)
     relays_ = std::make_unique<link_relays>();
   for (std::size_t i = 0; i < size(); ++i) {
+    if (relays_)
+      set_detour(i, 0ms);
     write_config(i);
     start(i);
   }
@@ -75,14 +77,14 @@ std::filesystem::path store_processes::config_of(std::size_t node) const {
   return directory_ / ("cluster-" + name(node) + ".yaml");
 }
 
-/// A cluster file wants an edge and a MANO too; nobody starts them. With relays, where another node is depends on who
-/// asks.
 cpu_set store_processes::share_of(std::size_t process) const {
   const auto first_of = [&](std::size_t each) { return static_cast<int>(each * all_cpus_.size() / (size() + 1)); };
   const auto first = first_of(process), end = std::max(first + 1, first_of(process + 1));
   return {std::next(all_cpus_.begin(), first), std::next(all_cpus_.begin(), end)};
 }
 
+/// A cluster file wants an edge and a MANO too; nobody starts them. With relays, where another node is depends on who
+/// asks.
 void store_processes::write_config(std::size_t reader) {
   std::ofstream file{config_of(reader)};
   file << "cluster: " << cluster_name << "\nmanagement: 127.0.0.0/8\nunderlay: {routers: [r]}\n"
@@ -195,6 +197,11 @@ void store_processes::wipe(std::size_t node) const {
   for (const auto& entry : std::filesystem::directory_iterator{directory_})
     if (entry.path().filename().string().starts_with(name(node) + "."))
       std::filesystem::remove_all(entry.path());
+}
+
+void store_processes::set_detour(std::size_t node, std::chrono::milliseconds round_trip) {
+  for (std::size_t other = 0; other < size(); ++other)
+    relays_->set_round_trip(node, other, options_.round_trip + round_trip);
 }
 
 void store_processes::isolate(std::size_t node) {

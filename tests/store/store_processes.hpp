@@ -34,6 +34,8 @@ struct store_processes_options {
   std::vector<std::string> etcd{};
   /// Links between nodes lead over relays, and can be cut.
   bool relays = false;
+  /// Between any two nodes, which takes relays. The client and etcd are beside each.
+  std::chrono::milliseconds round_trip{0};
   /// Of rows in a node's memory; 0: as glocald likes it.
   std::size_t memory_mib = 0;
   /// Of memory that each node takes when it starts.
@@ -67,6 +69,8 @@ public:
   void break_disk(std::size_t node, int error, const std::string& part) const;
   /// The same, but all that its store writes waits until then.
   void hang_disk(std::size_t node) const { break_disk(node, ETIMEDOUT, ".store"); }
+  /// The same, but its syncs and reads only take long.
+  void slow_disk(std::size_t node) const { break_disk(node, ETIME, ".store"); }
   void mend_disk(std::size_t node) const;
   /// Its files with `part` in their path that end so, largest first.
   [[nodiscard]] std::vector<std::filesystem::path> files_of(std::size_t node, const std::string& part,
@@ -92,6 +96,8 @@ public:
   /// None of all others'.
   void isolate(std::size_t node);
   void mend_links() { relays_->mend_all(); }
+  /// Between it and each other node, beyond options.round_trip. REQUIRES: options.relays.
+  void set_detour(std::size_t node, std::chrono::milliseconds round_trip);
   [[nodiscard]] const child_process& at(std::size_t node) const { return *processes_.at(node); }
   /// Slots whose primary it is; none when it does not answer.
   [[nodiscard]] std::size_t primaries(std::size_t node) const;
