@@ -328,8 +328,8 @@ void node::carry_out(store::replica_action& action) {
   } else if (auto* set = std::get_if<store::set_register_action>(&action)) {
     const auto& known = process_->known_view();
     const auto is_new = [&](const auto& who) { return who != process_->self() && !(known && known->view.has(who)); };
-    // What a later epoch has committed, a primary that is over need not know: the register will refuse it. So it will a
-    // change of a view that is over, as the replica may have learned later in the same turn.
+    // What a later epoch has committed, a primary that is over need not know: the register will refuse it. Nor is a
+    // change judged whose view the replica has since seen replaced, later in the same turn: that is refused, too.
     const bool is_over = known && known->version > set->expected;
     if (const auto next = world_.must.committed_at(process_->commit_index() + 1);
         !is_over && next && next->epoch < process_->epoch() && std::ranges::any_of(set->wanted.members, is_new))

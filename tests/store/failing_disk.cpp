@@ -59,7 +59,7 @@ int fault_after_wait(int fd, bool is_write, useconds_t when_slow) {
   for (; fault == ETIMEDOUT; fault = fault_of(fd, is_write))
     ::usleep(between_looks);
   if (fault == ETIME && when_slow > 0)
-    ::usleep(when_slow);
+    ::usleep(when_slow); // the fault itself: nothing is waited for
   return fault == ETIME ? 0 : fault;
 }
 
