@@ -92,6 +92,25 @@ inline void check_register_contract(register_fixture& fixture) {
     CHECK(done == 1);
   }
 
+  SECTION("calls for many slots at once have each their own answer") {
+    constexpr slot_id slots = 250;
+    std::map<slot_id, set_outcome> outcomes;
+    std::map<slot_id, std::optional<register_value>> values;
+    const auto view_of = [&](slot_id slot) { return slot_view{slot + 1U, a, {a}}; };
+    for (slot_id slot = 0; slot < slots; ++slot)
+      fixture.subject().compare_and_set(slot, slot % 2, view_of(slot),
+                                        [&, slot](const set_outcome& outcome) { outcomes[slot] = outcome; });
+    fixture.run_until([&] { return outcomes.size() == slots; });
+    for (slot_id slot = 0; slot < slots; ++slot)
+      fixture.subject().get(slot, [&, slot](const auto& value) { values[slot] = value; });
+    fixture.run_until([&] { return values.size() == slots; });
+    for (const auto& [slot, outcome] : outcomes) {
+      REQUIRE(outcome.what == (slot % 2 == 0 ? kind::done : kind::conflict));
+      REQUIRE(outcome.now.view == (slot % 2 == 0 ? view_of(slot) : slot_view{}));
+      REQUIRE(values[slot] == outcome.now);
+    }
+  }
+
   SECTION("a watcher hears of the last change") {
     std::map<slot_id, register_value> heard;
     fixture.subject().watch([&](slot_id slot, const register_value& value) { heard[slot] = value; });

@@ -68,13 +68,15 @@ public:
     reply_callback done{};
     /// Whether refusals are answers, and whether it is not repeated once it may have happened.
     bool takes_refusals = false, once = false;
+    /// An attempt that takes too long goes on, and a twin of this, with the same id, makes the next ones.
+    bool may_be_twinned = false, has_twin = false;
     body_source source{};
     line_callback on_line{};
-    clock::time_point deadline{}, not_before{};
+    clock::time_point deadline{}, not_before{}, overdue{};
     std::size_t attempts = 0, endpoint = 0;
     /// Of `answer`, when it could not be cut.
     std::size_t uncut_bytes = 0;
-    bool may_have_happened = false, overflowed = false;
+    bool may_have_happened = false, overflowed = false, is_over = false;
     stream_id id = 0;
     worker* owner = nullptr;
     CURL* easy = nullptr;
@@ -108,8 +110,6 @@ public:
   }
 
 private:
-  using place = std::list<transfer>::iterator;
-
   static std::size_t receive(char* data, std::size_t one, std::size_t count, void* user) {
     auto& self = *static_cast<transfer*>(user);
     const auto size = one * count;
@@ -145,10 +145,7 @@ private:
           return;
         transfers_.splice(transfers_.end(), arrived_);
         for (const auto id : closed_)
-          if (const auto at = std::ranges::find(transfers_, id, &transfer::id); at != transfers_.end()) {
-            detach(*at);
-            transfers_.erase(at);
-          }
+          end(id);
         closed_.clear();
         for (const auto& [id, elsewhere] : restarted_)
           if (const auto at = std::ranges::find(transfers_, id, &transfer::id); at != transfers_.end()) {
@@ -160,15 +157,9 @@ private:
         restarted_.clear();
       }
       auto wake = clock::now() + 1s;
-      for (auto at = transfers_.begin(); at != transfers_.end();) {
-        const auto here = at++;
-        if (here->easy != nullptr)
-          continue;
-        if (here->not_before <= clock::now())
-          attempt(here);
-        else
-          wake = std::min(wake, here->not_before);
-      }
+      for (auto& each : transfers_) // with the twins that it appends
+        wake = std::min(wake, advance(each));
+      transfers_.remove_if([](const transfer& each) { return each.is_over; });
       int running = 0;
       ::curl_multi_perform(multi_, &running);
       int left = 0;
@@ -185,37 +176,58 @@ private:
     }
   }
 
-  void attempt(place at) {
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(at->deadline - clock::now());
-    if (!at->is_stream() && left <= 0ms)
-      return give_up(at);
-    at->easy = ::curl_easy_init();
-    if (at->easy == nullptr)
-      return give_up(at);
-    if (at->is_stream())
-      at->body = at->source();
-    at->answer.clear();
-    at->uncut_bytes = 0;
-    at->overflowed = false;
-    at->endpoint = preferred_;
-    const auto url = settings_.endpoints[at->endpoint] + at->path;
-    const auto limit = at->is_stream() ? settings_.stream_time : std::min(left, settings_.attempt_timeout);
-    auto* const easy = at->easy;
+  /// Does what is due. @return when it has to be looked at again.
+  clock::time_point advance(transfer& each) {
+    const auto now = clock::now();
+    if (!each.is_over && each.easy == nullptr) {
+      if (now < each.not_before)
+        return each.not_before;
+      attempt(each);
+    }
+    if (each.is_over || !each.may_be_twinned)
+      return clock::time_point::max();
+    if (now < each.overdue)
+      return each.overdue;
+    move_on(each.endpoint);
+    each.may_be_twinned = false;
+    transfers_.emplace_back(each).easy = nullptr;
+    each.has_twin = true;
+    return clock::time_point::max();
+  }
+
+  void attempt(transfer& each) {
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(each.deadline - clock::now());
+    if (!each.is_stream() && left <= 0ms)
+      return give_up(each);
+    each.easy = ::curl_easy_init();
+    if (each.easy == nullptr)
+      return give_up(each);
+    if (each.is_stream())
+      each.body = each.source();
+    each.answer.clear();
+    each.uncut_bytes = 0;
+    each.overflowed = false;
+    each.endpoint = preferred_;
+    const auto url = settings_.endpoints[each.endpoint] + each.path;
+    const auto patience = each.may_be_twinned ? left : std::min(left, settings_.attempt_timeout);
+    const auto limit = each.is_stream() ? settings_.stream_time : patience;
+    each.overdue = clock::now() + settings_.attempt_timeout;
+    auto* const easy = each.easy;
     ::curl_easy_setopt(easy, CURLOPT_URL, url.c_str());
     ::curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
     ::curl_easy_setopt(easy, CURLOPT_NOPROXY, "*");
     ::curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
     ::curl_easy_setopt(easy, CURLOPT_SOCKOPTFUNCTION, &discard_at_close);
     ::curl_easy_setopt(easy, CURLOPT_HTTPHEADER, headers_);
-    ::curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE, static_cast<long>(at->body.size()));
-    ::curl_easy_setopt(easy, CURLOPT_POSTFIELDS, at->body.c_str());
-    ::curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>(settings_.connect_timeout.count()));
+    ::curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE, static_cast<long>(each.body.size()));
+    ::curl_easy_setopt(easy, CURLOPT_POSTFIELDS, each.body.c_str());
+    ::curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>(settings_.attempt_timeout.count()));
     ::curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, static_cast<long>(limit.count()));
-    ::curl_easy_setopt(easy, CURLOPT_FAILONERROR, at->takes_refusals ? 0L : 1L);
+    ::curl_easy_setopt(easy, CURLOPT_FAILONERROR, each.takes_refusals ? 0L : 1L);
     ::curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, &worker::receive);
-    ::curl_easy_setopt(easy, CURLOPT_WRITEDATA, &*at);
+    ::curl_easy_setopt(easy, CURLOPT_WRITEDATA, &each);
     ::curl_multi_add_handle(multi_, easy);
-    ++at->attempts;
+    ++each.attempts;
   }
 
   void finish(CURL* easy, CURLcode result) {
@@ -231,25 +243,33 @@ private:
       const bool answers = result == CURLE_OK && (at->takes_refusals ? status < 500 : true);
       const bool overflows = at->takes_refusals && at->overflowed;
       if ((answers && at->done({status, std::move(at->answer), at->may_have_happened})) ||
-          (overflows && at->done({too_large, {}, true}))) {
-        transfers_.erase(at);
-        return;
-      }
+          (overflows && at->done({too_large, {}, true})))
+        return end(at->id);
       at->may_have_happened |= sent_after > 0;
+    }
+    if (at->has_twin) {
+      at->is_over = true;
+      return;
     }
     move_on(at->endpoint);
     if (at->once && at->may_have_happened)
-      return give_up(at);
+      return give_up(*at);
     if (at->is_stream() || at->attempts % settings_.endpoints.size() == 0)
       at->not_before = clock::now() + pause;
   }
 
-  void give_up(place at) {
-    const auto done = std::move(at->done);
-    const bool may_have_happened = at->may_have_happened;
-    transfers_.erase(at);
-    if (done)
-      (void)done({0, {}, may_have_happened});
+  void give_up(const transfer& each) {
+    end(each.id);
+    if (each.done)
+      (void)each.done({0, {}, each.may_have_happened});
+  }
+
+  void end(stream_id id) {
+    for (auto& each : transfers_)
+      if (each.id == id) {
+        detach(each);
+        each.is_over = true;
+      }
   }
 
   /// Those that were under way to the same endpoint fail too, and must not skip the next.
@@ -288,7 +308,8 @@ void etcd_client::call(std::string path, std::string body, answer_callback done)
       {.path = std::move(path),
        .body = std::move(body),
        .done = [done = std::move(done)](
-                   reply got) { return done(got.status == 0 ? std::nullopt : std::optional{std::move(got.body)}); }},
+                   reply got) { return done(got.status == 0 ? std::nullopt : std::optional{std::move(got.body)}); },
+       .may_be_twinned = true},
       worker_->deadline());
 }
 

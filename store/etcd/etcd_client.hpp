@@ -19,7 +19,6 @@ namespace glocal::store {
 struct etcd_settings {
   /// As `http://10.0.0.1:2379`; at least one.
   std::vector<std::string> endpoints;
-  std::chrono::milliseconds connect_timeout{300};
   /// Of one endpoint. A stopped process accepts connections and never answers: this is what it costs to find out.
   std::chrono::milliseconds attempt_timeout{1000};
   /// Of the whole call: longer than an election of etcd takes (2.1 s measured).
@@ -58,6 +57,8 @@ public:
   etcd_client(const etcd_client&) = delete;
   etcd_client& operator=(const etcd_client&) = delete;
 
+  /// For what does no harm when it happens again after its answer. The first attempt that takes too long is waited for
+  /// beside those that follow it, so an etcd that is slow, or far away, has until the deadline.
   void call(std::string path, std::string body, answer_callback done);
   /// @param once no attempt follows one that may have reached an etcd.
   void ask(std::string path, std::string body, std::chrono::milliseconds deadline, bool once, reply_callback done);

@@ -28,9 +28,16 @@ std::optional<key_value> read_key_value(const json& in) {
   return key_value{std::move(*key), std::move(*text), *version};
 }
 
-/// What a range of one key found: a version of 0 when nothing. Nothing when it is no answer to that.
-std::optional<key_value> read_range(const json& in, std::string_view key) {
-  const auto* found = member(in, "kvs");
+json range_operation(std::string_view key) {
+  return {{"request_range", {{"key", to_base64(key)}}}};
+}
+
+/// What a range_operation found: a version of 0 when nothing. Nothing when it is no response to that.
+std::optional<key_value> read_range(const json& response, std::string_view key) {
+  const auto* range = member(response, "response_range");
+  if (range == nullptr || !range->is_object())
+    return std::nullopt;
+  const auto* found = member(*range, "kvs");
   if (found == nullptr)
     return key_value{};
   if (!found->is_array() || found->size() != 1)
@@ -48,6 +55,60 @@ std::optional<register_value> value_of(const key_value& row) {
   if (!view)
     return std::nullopt;
   return register_value{row.version, std::move(*view)};
+}
+
+/// Of a transaction; null unless they are so many.
+const json* responses_of(const json& in, std::size_t count) {
+  const auto* found = member(in, "responses");
+  return found != nullptr && found->is_array() && found->size() == count ? found : nullptr;
+}
+
+/// Here and below: nothing when it is no response to the call.
+std::optional<std::optional<register_value>> read_result(const json& response, const read_call& call, const header&) {
+  const auto row = read_range(response, call.key);
+  if (!row)
+    return std::nullopt;
+  return std::make_optional(value_of(*row));
+}
+
+std::optional<set_outcome> read_result(const json& response, const set_call& call, const header& from) {
+  const auto* in = member(response, "response_txn");
+  const auto* responses = in == nullptr ? nullptr : responses_of(*in, 1);
+  const auto succeeded = responses == nullptr ? std::nullopt : flag(*in, "succeeded");
+  if (!succeeded)
+    return std::nullopt;
+  const auto done = [&](std::uint64_t version) -> std::optional<set_outcome> {
+    auto view = decode_view(call.value);
+    if (!view || version <= call.expected)
+      return std::nullopt;
+    return set_outcome{set_outcome::kind::done, {version, std::move(*view)}};
+  };
+  if (*succeeded)
+    return member(responses->front(), "response_put") != nullptr ? done(from.revision) : std::nullopt;
+  const auto row = read_range(responses->front(), call.key);
+  if (!row || row->version == call.expected) // then it must have succeeded
+    return std::nullopt;
+  if (row->version > call.expected && row->text == call.value)
+    return done(row->version); // another attempt, whose reply was lost or is late
+  auto now = value_of(*row);
+  return now ? set_outcome{set_outcome::kind::conflict, std::move(*now)} : set_outcome{};
+}
+
+template <class Result, class Call>
+std::optional<answer<std::vector<Result>>> read_results(std::string_view body, std::span<const Call> calls) {
+  const auto in = json::parse(body, nullptr, false);
+  const auto from = read_header(in);
+  const auto* responses = responses_of(in, calls.size());
+  if (!from || responses == nullptr)
+    return std::nullopt;
+  answer<std::vector<Result>> out{from->cluster};
+  for (std::size_t i = 0; i < calls.size(); ++i) {
+    auto result = read_result((*responses)[i], calls[i], *from);
+    if (!result)
+      return std::nullopt;
+    out.value.push_back(std::move(*result));
+  }
+  return out;
 }
 
 json to_json(const store::member& who) {
@@ -104,17 +165,24 @@ std::optional<slot_view> decode_view(std::string_view text) {
   return out;
 }
 
-std::string read_request(std::string_view key) {
-  return json{{"key", to_base64(key)}}.dump();
+std::string request_of(std::span<const read_call> calls) {
+  auto all = json::array();
+  for (const auto& call : calls)
+    all.push_back(range_operation(call.key));
+  return json{{"success", std::move(all)}}.dump();
 }
 
-std::string set_request(std::string_view key, std::uint64_t expected, std::string_view value) {
-  const auto name = to_base64(key);
-  return json{{"compare",
-               {{{"key", name}, {"target", "MOD"}, {"result", "EQUAL"}, {"mod_revision", std::to_string(expected)}}}},
-              {"success", {{{"request_put", {{"key", name}, {"value", to_base64(value)}}}}}},
-              {"failure", {{{"request_range", {{"key", name}}}}}}}
-      .dump();
+std::string request_of(std::span<const set_call> calls) {
+  auto all = json::array();
+  for (const auto& [key, expected, value] : calls) {
+    const auto name = to_base64(key);
+    json one{{"compare",
+              {{{"key", name}, {"target", "MOD"}, {"result", "EQUAL"}, {"mod_revision", std::to_string(expected)}}}},
+             {"success", {{{"request_put", {{"key", name}, {"value", to_base64(value)}}}}}},
+             {"failure", json::array({range_operation(key)})}};
+    all.push_back({{"request_txn", std::move(one)}});
+  }
+  return json{{"success", std::move(all)}}.dump();
 }
 
 std::string watch_request(std::string_view prefix, std::uint64_t from) {
@@ -126,46 +194,13 @@ std::string watch_request(std::string_view prefix, std::uint64_t from) {
   return json{{"create_request", std::move(create)}}.dump();
 }
 
-std::optional<answer<register_value>> decode_read(std::string_view body, std::string_view key) {
-  const auto in = json::parse(body, nullptr, false);
-  const auto from = read_header(in);
-  if (!from)
-    return std::nullopt;
-  const auto row = read_range(in, key);
-  auto value = row ? value_of(*row) : std::nullopt;
-  if (!value)
-    return std::nullopt;
-  return answer<register_value>{from->cluster, std::move(*value)};
+std::optional<answer<std::vector<std::optional<register_value>>>> decode_results(std::string_view body,
+                                                                                 std::span<const read_call> calls) {
+  return read_results<std::optional<register_value>>(body, calls);
 }
 
-std::optional<answer<set_outcome>> decode_set(std::string_view body, std::string_view key, std::uint64_t expected,
-                                              std::string_view value) {
-  const auto in = json::parse(body, nullptr, false);
-  const auto from = read_header(in);
-  const auto* responses = member(in, "responses");
-  if (!from || responses == nullptr || !responses->is_array() || responses->size() != 1)
-    return std::nullopt;
-  const auto* succeeded = member(in, "succeeded");
-  if (succeeded != nullptr && !succeeded->is_boolean())
-    return std::nullopt;
-  const auto done = [&](std::uint64_t version) -> std::optional<answer<set_outcome>> {
-    auto view = decode_view(value);
-    if (!view || version <= expected)
-      return std::nullopt;
-    return answer<set_outcome>{from->cluster, {set_outcome::kind::done, {version, std::move(*view)}}};
-  };
-  if (succeeded != nullptr && succeeded->get<bool>())
-    return member(responses->front(), "response_put") != nullptr ? done(from->revision) : std::nullopt;
-  const auto* range = member(responses->front(), "response_range");
-  const auto row = range == nullptr ? std::nullopt : read_range(*range, key);
-  if (!row || row->version == expected) // then it must have succeeded
-    return std::nullopt;
-  if (row->version > expected && row->text == value)
-    return done(row->version); // an attempt before this one, whose reply was lost
-  auto now = value_of(*row);
-  if (!now)
-    return std::nullopt;
-  return answer<set_outcome>{from->cluster, {set_outcome::kind::conflict, std::move(*now)}};
+std::optional<answer<std::vector<set_outcome>>> decode_results(std::string_view body, std::span<const set_call> calls) {
+  return read_results<set_outcome>(body, calls);
 }
 
 std::optional<answer<watch_changes>> decode_watch(std::string_view line, std::string_view prefix) {

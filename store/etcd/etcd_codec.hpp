@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -24,8 +25,21 @@ namespace glocal::store::etcd {
 /// Nothing unless it is a view some replica can have written: members ascending, with the primary, at most 16.
 [[nodiscard]] std::optional<slot_view> decode_view(std::string_view text);
 
-[[nodiscard]] std::string read_request(std::string_view key);
-[[nodiscard]] std::string set_request(std::string_view key, std::uint64_t expected, std::string_view value);
+struct read_call {
+  std::string key;
+};
+struct set_call {
+  std::string key;
+  std::uint64_t expected = 0;
+  /// By encode_view.
+  std::string value;
+};
+/// Of one request. An etcd takes 128 operations (--max-txn-ops), and counts those within a set_call, too.
+inline constexpr std::size_t max_calls = 100;
+
+/// One transaction, in which each call succeeds or fails by itself. REQUIRES: no key is set twice.
+[[nodiscard]] std::string request_of(std::span<const read_call> calls);
+[[nodiscard]] std::string request_of(std::span<const set_call> calls);
 /// @param from first revision; 0: from now.
 [[nodiscard]] std::string watch_request(std::string_view prefix, std::uint64_t from);
 
@@ -35,10 +49,12 @@ struct answer {
   std::uint64_t cluster = 0;
   T value{};
 };
-[[nodiscard]] std::optional<answer<register_value>> decode_read(std::string_view body, std::string_view key);
-/// `value` as it was given to set_request.
-[[nodiscard]] std::optional<answer<set_outcome>> decode_set(std::string_view body, std::string_view key,
-                                                            std::uint64_t expected, std::string_view value);
+/// One result for each call. Where a key holds something that is no view, its call alone has none, or an unknown
+/// outcome.
+[[nodiscard]] std::optional<answer<std::vector<std::optional<register_value>>>>
+decode_results(std::string_view body, std::span<const read_call> calls);
+[[nodiscard]] std::optional<answer<std::vector<set_outcome>>> decode_results(std::string_view body,
+                                                                             std::span<const set_call> calls);
 
 struct watch_changes {
   std::vector<std::pair<slot_id, register_value>> changes;

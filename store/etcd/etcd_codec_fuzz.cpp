@@ -14,11 +14,15 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       std::abort();
   static const etcd::row_space space{"lab"};
   static const batch operations{put_op{table::paths, "p", "v"}, erase_op{table::paths, "q", 3}};
+  static const std::vector<etcd::read_call> reads{{"/glocal/lab/register/3"}};
+  static const std::vector<etcd::set_call> sets{{"/glocal/lab/register/3", 3, R"({"epoch":1})"}};
   // As it comes, and as the inside of an honest frame.
   const auto framed = R"({"header":{"cluster_id":"7","revision":"9"},)" + std::string{in} + "}";
   for (const std::string_view text : {in, std::string_view{framed}}) {
-    (void)etcd::decode_read(text, "/glocal/lab/register/3");
-    (void)etcd::decode_set(text, "/glocal/lab/register/3", 3, R"({"epoch":1})");
+    if (const auto read = etcd::decode_results(text, reads); read && read->value.size() != reads.size())
+      std::abort();
+    if (const auto set = etcd::decode_results(text, sets); set && set->value.size() != sets.size())
+      std::abort();
     (void)etcd::decode_watch(text, "/glocal/lab/register/");
     const auto result = R"({"result":)" + std::string{text} + "}";
     (void)etcd::decode_watch(result, "/glocal/lab/register/");

@@ -4,6 +4,10 @@
 // A reply that is lost is asked for again within the call's time: the same compare-and-set is sent to the next
 // endpoint, and what it finds says whether the first one happened. Only when nobody answers is the outcome unknown.
 // Answers of another etcd cluster than the first one heard of are refused: two clusters would be two truths.
+//
+// Calls for many slots share a request: every primary reads its slot every few seconds, and a node that dies changes
+// the view of all that it had. With a request each, a fail-over of 1,024 slots took 4 s instead of 0.7.
+//
 // Threading: config_register's; many share one client.
 
 #include "store/etcd/etcd_client.hpp"

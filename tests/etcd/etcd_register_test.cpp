@@ -6,6 +6,7 @@
 
 #include <condition_variable>
 #include <deque>
+#include <future>
 #include <mutex>
 
 using namespace glocal::store;
@@ -21,10 +22,12 @@ const member a{"a", 1}, b{"b", 1};
 class etcd_fixture final : public register_fixture {
 public:
   explicit etcd_fixture(std::vector<std::string> endpoints, const std::string& cluster = "lab",
-                        std::chrono::milliseconds deadline = 60s) {
+                        std::chrono::milliseconds deadline = 60s,
+                        std::chrono::milliseconds attempt_timeout = etcd_settings{}.attempt_timeout) {
     etcd_settings settings;
     settings.endpoints = std::move(endpoints);
     settings.deadline = deadline;
+    settings.attempt_timeout = attempt_timeout;
     register_ = std::make_unique<etcd_register>(std::make_shared<etcd_client>(settings), cluster,
                                                 [this](std::function<void()> what) {
                                                   const std::lock_guard lock{mutex_};
@@ -106,6 +109,46 @@ TEST_CASE("a compare-and-set whose reply is lost is found again to be done") {
   CHECK(read_register(straight, 1) == outcome.now);
 }
 
+TEST_CASE("the calls of a thousand slots take few requests") {
+  etcd_cluster etcd{1};
+  etcd_fixture straight{etcd.endpoints()};
+  REQUIRE(read_register(straight, 1)); // it is up
+  liar counts{etcd.endpoints()[0], [](auto&) {}};
+  // A request that is repeated would count twice.
+  etcd_fixture fixture{{counts.endpoint()}, "lab", 60s, 60s};
+  constexpr slot_id slots = 1001;
+  int done = 0;
+  for (slot_id slot = 0; slot < slots; ++slot) {
+    fixture.subject().compare_and_set(slot, 0, {1, a, {a}}, [&](const auto& got) { done += got.what == kind::done; });
+    fixture.subject().get(slot, [&](const auto& got) { done += got.has_value(); });
+  }
+  fixture.run_until([&] { return done == 2 * slots; });
+  CHECK(counts.asked == 2 * 11);
+}
+
+TEST_CASE("an etcd whose answer comes only after the next attempt has begun is heard") {
+  etcd_cluster etcd{1};
+  etcd_fixture straight{etcd.endpoints()};
+  REQUIRE(read_register(straight, 1)); // it is up
+  std::promise<void> next_attempt;
+  std::once_flag first;
+  liar fails{etcd.endpoints()[0], [&](auto& out) {
+               out.status = 503;
+               std::call_once(first, [&] { next_attempt.set_value(); });
+             }};
+  std::atomic<bool> has_answered = false;
+  liar slow{etcd.endpoints()[0], [&](auto& out) {
+              if (has_answered.exchange(true))
+                out.status = 503;
+              else
+                next_attempt.get_future().wait();
+            }};
+  etcd_fixture fixture{{slow.endpoint(), fails.endpoint()}};
+  const auto outcome = set_register(fixture, 1, 0, {1, a, {a}});
+  CHECK(outcome.what == kind::done);
+  CHECK(read_register(straight, 1) == outcome.now);
+}
+
 TEST_CASE("garbage, too much, and another cluster's answers are refused and the next endpoint asked") {
   etcd_cluster etcd{1}, other{1};
   etcd_fixture straight{etcd.endpoints()}, elsewhere{other.endpoints()};
@@ -114,7 +157,7 @@ TEST_CASE("garbage, too much, and another cluster's answers are refused and the 
   const std::function<void(httplib::Response&)> lies[] = {
       [](auto& out) { out.body = "<html>"; }, [](auto& out) { out.body = "{}"; },
       [](auto& out) { out.body.assign(std::size_t{9} << 20, '['); },
-      [](auto& out) { out.body = R"({"header":{"cluster_id":"7","revision":"1"},"kvs":[{}]})"; }};
+      [](auto& out) { out.body = R"({"header":{"cluster_id":"7","revision":"1"},"responses":[{}]})"; }};
   for (const auto& lie : lies) {
     liar lying{etcd.endpoints()[0], lie};
     etcd_fixture fixture{{lying.endpoint(), etcd.endpoints()[0]}};
