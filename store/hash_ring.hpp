@@ -41,6 +41,10 @@ public:
   /// while there are enough. More replicas only append. REQUIRES: slot < slot_count().
   /// @error too_few_nodes. Cost: O(replicas).
   [[nodiscard]] expected<std::vector<node_name>, placement_error> owners(slot_id slot, std::size_t replicas) const;
+  /// Indices in nodes() of all nodes, in the order in which they own `slot`. REQUIRES: slot < slot_count().
+  [[nodiscard]] std::span<const std::uint32_t> order(slot_id slot) const {
+    return std::span{owners_}.subspan(slot * nodes_.size(), nodes_.size());
+  }
   /// Index in nodes() of the first owner. REQUIRES: slot < slot_count().
   [[nodiscard]] std::size_t primary(slot_id slot) const { return owners_[slot * nodes_.size()]; }
   /// Slots of which `node` is the first owner, ascending.

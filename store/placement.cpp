@@ -3,17 +3,22 @@
 #include <algorithm>
 #include <cmath>
 #include <map>
+#include <ranges>
+#include <span>
+#include <type_traits>
 #include <utility>
 
 namespace glocal::store {
 namespace {
 
-bool contains(const copy_list& list, const node_name& node) {
+template <class Node>
+bool contains(const std::vector<Node>& list, const std::type_identity_t<Node>& node) {
   return std::ranges::find(list, node) != list.end();
 }
 
-copy_list without(const copy_list& list, const copy_list& others) {
-  copy_list out;
+template <class Node>
+std::vector<Node> without(const std::vector<Node>& list, const std::vector<Node>& others) {
+  std::vector<Node> out;
   std::ranges::copy_if(list, std::back_inserter(out), [&](const auto& node) { return !contains(others, node); });
   return out;
 }
@@ -28,166 +33,185 @@ bool has_node(const slot_view& view, const node_name& node) {
 }
 
 /// A plan in the making: who holds what, and how much that is for each node.
+///
+/// Nodes are numbers here, and each knows its slots: every store node makes a plan for each decision, and by names that
+/// of a fourth node for 4,096 slots took 4 s.
 class balance {
 public:
-  balance(const placement& now, const cluster_sight& sight) : sight_{sight}, slots_{now.slots} {
-    for (const auto& node : sight.ring.nodes()) {
-      domains_[node.name] = node.failure_domain.empty() ? node.name : node.failure_domain;
-      if (now.is_drained(node.name))
-        continue;
-      usable_.push_back(node.name);
-      copies_[node.name] = leads_[node.name] = 0;
+  balance(const placement& now, const cluster_sight& sight) : ring_{sight.ring}, copies_{sight.copies()} {
+    std::map<node_name, number> numbers;
+    std::map<std::string, number> domains;
+    std::set<number> usable_domains;
+    for (const auto& [name, failure_domain] : ring_.nodes()) {
+      const auto node = numbers[name] = static_cast<number>(nodes_.size());
+      const auto domain = domains.emplace(failure_domain.empty() ? name : failure_domain, node).first->second;
+      nodes_.push_back({name, domain, !now.is_drained(name), sight.alive.contains(name)});
+      if (nodes_.back().is_usable) {
+        usable_.push_back(node);
+        usable_domains.insert(domain);
+      }
     }
-    std::set<std::string> different;
-    for (const auto& node : usable_)
-      different.insert(domains_[node]);
-    enough_domains_ = different.size() >= sight.copies();
-    for (std::size_t slot = 0; slot < slots_.size(); ++slot)
-      fixed_.push_back(now.move_of(static_cast<slot_id>(slot)) != nullptr);
-    for (const auto& copies : slots_)
-      count(copies);
+    enough_domains_ = usable_domains.size() >= copies_;
+    slots_.resize(now.slots.size());
+    for (slot_id slot = 0; slot < slots_.size(); ++slot) {
+      fixed_.push_back(now.move_of(slot) != nullptr);
+      number_list holders;
+      for (const auto& name : now.slots[slot]) {
+        const auto [known, is_no_more] = numbers.try_emplace(name, static_cast<number>(nodes_.size()));
+        if (is_no_more)
+          nodes_.push_back({name, known->second});
+        holders.push_back(known->second);
+      }
+      put(slot, std::move(holders));
+    }
   }
 
   /// Copies that are nowhere, or where they must not stay, go to the first node on the ring with room.
   void replace_lost() {
-    const auto mean = static_cast<double>(slots_.size() * sight_.copies()) / static_cast<double>(usable_.size());
+    const auto mean = static_cast<double>(slots_.size() * copies_) / static_cast<double>(usable_.size());
     const auto room = static_cast<std::size_t>(std::ceil(hash_ring::load_bound * mean));
-    for (std::size_t slot = 0; slot < slots_.size(); ++slot) {
+    for (slot_id slot = 0; slot < slots_.size(); ++slot) {
       if (fixed_[slot])
         continue;
       auto next = slots_[slot];
-      std::erase_if(next, [&](const auto& node) { return !contains(usable_, node); });
-      next.resize(std::min(next.size(), sight_.copies()));
-      while (next.size() < sight_.copies()) {
-        const auto* node = best(walk(slot), next, room);
-        if (node == nullptr)
+      std::erase_if(next, [&](number node) { return !nodes_[node].is_usable; });
+      next.resize(std::min(next.size(), copies_));
+      while (next.size() < copies_) {
+        const auto node = best(slot, next, room);
+        if (!node)
           break;
         next.push_back(*node);
       }
       separate(slot, next, room);
-      if (next.size() != sight_.copies())
+      if (next.size() != copies_)
         continue; // nowhere to go yet
       // A primary that must go is followed by the member that leads least.
       if (!contains(next, slots_[slot].front()))
-        std::ranges::rotate(next, std::ranges::min_element(next, {}, [&](const auto& node) { return leads_[node]; }));
+        std::ranges::rotate(next, std::ranges::min_element(next, {}, [&](number node) { return nodes_[node].leads; }));
       put(slot, std::move(next));
     }
   }
 
   /// Shares of copies differ by one at most, where failure domains allow it. False: they do already.
   bool even_copies() {
-    const auto total = slots_.size() * sight_.copies();
-    const auto most = (total + usable_.size() - 1) / usable_.size(), least = total / usable_.size();
-    bool moved = false;
-    // Each step takes from who has most and gives to who has least, so the sum of squares falls: it ends.
-    while (move_one(most, least))
-      moved = true;
-    return moved;
+    ranks_.resize(ring_.nodes().size() * slots_.size());
+    for (slot_id slot = 0; slot < slots_.size(); ++slot)
+      for (number rank = 0; const auto node : ring_.order(slot))
+        ranks_[node * slots_.size() + slot] = rank++;
+    return even(slots_.size() * copies_, &holder::copies, &balance::hand_copy);
   }
   /// The same of primaries.
-  void even_leads() {
-    const auto lead_most = (slots_.size() + usable_.size() - 1) / usable_.size();
-    const auto lead_least = slots_.size() / usable_.size();
-    while (lead_one(lead_most, lead_least)) {
-    }
-  }
+  void even_leads() { even(slots_.size(), &holder::leads, &balance::hand_lead); }
 
-  [[nodiscard]] std::vector<copy_list> take() { return std::move(slots_); }
-  [[nodiscard]] bool is_possible() const { return usable_.size() >= sight_.copies(); }
+  [[nodiscard]] std::vector<copy_list> result() const {
+    std::vector<copy_list> out(slots_.size());
+    for (std::size_t slot = 0; slot < slots_.size(); ++slot)
+      for (const auto node : slots_[slot])
+        out[slot].push_back(nodes_[node].name);
+    return out;
+  }
+  [[nodiscard]] bool is_possible() const { return usable_.size() >= copies_; }
 
 private:
-  void count(const copy_list& copies, bool add = true) {
-    for (const auto& node : copies)
-      if (const auto at = copies_.find(node); at != copies_.end())
-        add ? ++at->second : --at->second;
-    if (const auto at = copies.empty() ? leads_.end() : leads_.find(copies.front()); at != leads_.end())
-      add ? ++at->second : --at->second;
+  /// Of a node: its index in the ring; those that the ring does not have any more come behind.
+  using number = std::uint32_t;
+  using number_list = std::vector<number>;
+  struct holder {
+    node_name name;
+    /// The number of the first node of its failure domain.
+    number domain = 0;
+    bool is_usable = false, is_alive = false;
+    std::size_t copies = 0, leads = 0;
+    /// Those that it may give away, ascending.
+    std::vector<slot_id> slots{};
+  };
+
+  void put(slot_id slot, number_list next) {
+    auto& holders = slots_[slot];
+    if (next == holders)
+      return;
+    for (const auto node : holders) {
+      auto& loses = nodes_[node];
+      --loses.copies;
+      loses.leads -= node == holders.front();
+      loses.slots.erase(std::ranges::lower_bound(loses.slots, slot));
+    }
+    holders = std::move(next);
+    for (const auto node : holders) {
+      auto& gains = nodes_[node];
+      ++gains.copies;
+      gains.leads += node == holders.front();
+      if (!fixed_[slot])
+        gains.slots.insert(std::ranges::lower_bound(gains.slots, slot), slot);
+    }
   }
   /// Of two copies that would fail together the later one goes, when there is a node for it in another domain: the
   /// cluster file has come to know its racks, or a rack has come back.
-  void separate(std::size_t slot, copy_list& copies, std::size_t room) {
+  void separate(slot_id slot, number_list& copies, std::size_t room) const {
     for (std::size_t i = 1; enough_domains_ && i < copies.size(); ++i) {
-      if (is_new_domain(copies[i], {copies.begin(), copies.begin() + static_cast<std::ptrdiff_t>(i)}))
+      if (is_new_domain(copies[i], std::span{copies}.first(i)))
         continue;
-      if (const auto* node = best_apart(walk(slot), without(copies, {copies[i]}), room))
+      if (const auto node = best_apart(slot, without(copies, {copies[i]}), room))
         copies[i] = *node;
     }
   }
-  void put(std::size_t slot, copy_list next) {
-    count(slots_[slot], false);
-    slots_[slot] = std::move(next);
-    count(slots_[slot]);
+  [[nodiscard]] bool may_receive(number node, const number_list& others) const {
+    return nodes_[node].is_usable && nodes_[node].is_alive && !contains(others, node);
   }
-  [[nodiscard]] bool may_receive(const node_name& node, const copy_list& others) const {
-    return contains(usable_, node) && sight_.alive.contains(node) && !contains(others, node);
-  }
-  [[nodiscard]] bool is_new_domain(const node_name& node, const copy_list& others) const {
-    return !enough_domains_ || std::ranges::none_of(others, [&](const auto& other) {
-      const auto known = domains_.find(other);
-      return known != domains_.end() && known->second == domains_.at(node);
+  /// @param leaving one of the others that does not count.
+  [[nodiscard]] bool is_new_domain(number node, std::span<const number> others,
+                                   std::optional<number> leaving = {}) const {
+    return !enough_domains_ || std::ranges::none_of(others, [&](number other) {
+      return other != leaving && nodes_[other].domain == nodes_[node].domain;
     });
   }
-  /// All nodes in the order in which the ring wants them.
-  const copy_list& walk(std::size_t slot) {
-    auto& out = walks_[slot];
-    if (out.empty())
-      out = *sight_.ring.owners(static_cast<slot_id>(slot), sight_.ring.nodes().size());
-    return out;
-  }
-  /// In a new domain with room; in a new domain.
-  const node_name* best_apart(const copy_list& walk, const copy_list& others, std::size_t room) const {
+  /// The first on the ring in a new domain with room; in a new domain.
+  [[nodiscard]] std::optional<number> best_apart(slot_id slot, const number_list& others, std::size_t room) const {
     for (const bool roomy : {true, false})
-      for (const auto& node : walk)
-        if (may_receive(node, others) && is_new_domain(node, others) && (!roomy || copies_.at(node) < room))
-          return &node;
-    return nullptr;
+      for (const auto node : ring_.order(slot))
+        if (may_receive(node, others) && is_new_domain(node, others) && (!roomy || nodes_[node].copies < room))
+          return node;
+    return std::nullopt;
   }
   /// The same, or anywhere.
-  const node_name* best(const copy_list& walk, const copy_list& others, std::size_t room) const {
-    if (const auto* node = best_apart(walk, others, room))
+  [[nodiscard]] std::optional<number> best(slot_id slot, const number_list& others, std::size_t room) const {
+    if (const auto node = best_apart(slot, others, room))
       return node;
-    for (const auto& node : walk)
+    for (const auto node : ring_.order(slot))
       if (may_receive(node, others))
-        return &node;
-    return nullptr;
+        return node;
+    return std::nullopt;
   }
 
-  /// By load, then by name: the order of the map.
-  template <class Loads>
-  [[nodiscard]] std::vector<node_name> by_load(const Loads& loads) const {
-    copy_list out = usable_;
-    std::ranges::stable_sort(out, {}, [&](const auto& node) { return loads.at(node); });
-    return out;
-  }
-
-  bool move_one(std::size_t most, std::size_t least) {
-    const auto order = by_load(copies_);
-    for (const auto& to : order) {
-      for (auto from = order.rbegin(); from != order.rend(); ++from) {
-        const bool uneven = copies_[*from] > most || copies_[to] < least;
-        if (!uneven || copies_[*from] < copies_[to] + 2)
-          break;
-        if (hand_copy(*from, to))
-          return true;
-      }
-    }
-    return false;
+  /// Each step takes from who has most and gives to who has least, so the sum of squares falls: it ends.
+  bool even(std::size_t total, std::size_t holder::*share, bool (balance::*hand)(number, number)) {
+    const auto most = (total + usable_.size() - 1) / usable_.size(), least = total / usable_.size();
+    const auto load = [&](number node) { return nodes_[node].*share; };
+    const auto step = [&] {
+      auto order = usable_;
+      std::ranges::stable_sort(order, {}, load);
+      for (const auto to : order)
+        for (const auto from : order | std::views::reverse) {
+          if ((load(from) <= most && load(to) >= least) || load(from) < load(to) + 2)
+            break;
+          if ((this->*hand)(from, to))
+            return true;
+        }
+      return false;
+    };
+    bool moved = false;
+    while (step())
+      moved = true;
+    return moved;
   }
   /// Of the slots that may go from one to the other, that for which the ring ranks the receiver highest.
-  bool hand_copy(const node_name& from, const node_name& to) {
-    std::optional<std::size_t> chosen;
-    std::size_t chosen_rank = 0;
-    for (std::size_t slot = 0; slot < slots_.size(); ++slot) {
-      const auto& copies = slots_[slot];
-      if (fixed_[slot] || !contains(copies, from) || !may_receive(to, copies) ||
-          !is_new_domain(to, without(copies, {from})))
-        continue;
-      const auto rank = static_cast<std::size_t>(std::ranges::find(walk(slot), to) - walk(slot).begin());
-      if (!chosen || rank < chosen_rank) {
+  bool hand_copy(number from, number to) {
+    const auto ranks = std::span{ranks_}.subspan(to * slots_.size());
+    std::optional<slot_id> chosen;
+    for (const auto slot : nodes_[from].slots)
+      if ((!chosen || ranks[slot] < ranks[*chosen]) && may_receive(to, slots_[slot]) &&
+          is_new_domain(to, slots_[slot], from))
         chosen = slot;
-        chosen_rank = rank;
-      }
-    }
     if (!chosen)
       return false;
     auto next = slots_[*chosen];
@@ -195,34 +219,28 @@ private:
     put(*chosen, std::move(next));
     return true;
   }
-
-  /// Primaries by one step: from who leads most to who leads least.
-  bool lead_one(std::size_t most, std::size_t least) {
-    const auto order = by_load(leads_);
-    for (const auto& to : order)
-      for (auto from = order.rbegin(); from != order.rend(); ++from) {
-        const bool uneven = leads_[*from] > most || leads_[to] < least;
-        if (!uneven || leads_[*from] < leads_[to] + 2)
-          break;
-        for (std::size_t slot = 0; slot < slots_.size(); ++slot) {
-          if (fixed_[slot] || slots_[slot].front() != *from || !contains(slots_[slot], to))
-            continue;
-          auto next = slots_[slot];
-          std::iter_swap(next.begin(), std::ranges::find(next, to));
-          put(slot, std::move(next));
-          return true;
-        }
-      }
-    return false;
+  bool hand_lead(number from, number to) {
+    const auto& slots = nodes_[from].slots;
+    const auto chosen = std::ranges::find_if(
+        slots, [&](slot_id slot) { return slots_[slot].front() == from && contains(slots_[slot], to); });
+    if (chosen == slots.end())
+      return false;
+    auto next = slots_[*chosen];
+    std::iter_swap(next.begin(), std::ranges::find(next, to));
+    put(*chosen, std::move(next));
+    return true;
   }
 
-  const cluster_sight& sight_;
-  std::vector<copy_list> slots_, walks_{slots_.size()};
-  std::vector<bool> fixed_;
-  copy_list usable_;
+  const hash_ring& ring_;
+  const std::size_t copies_;
+  std::vector<holder> nodes_;
+  number_list usable_;
   bool enough_domains_ = false;
-  std::map<node_name, std::string> domains_;
-  std::map<node_name, std::size_t> copies_, leads_;
+  std::vector<number_list> slots_;
+  /// Of each slot: it is under way, and stays as decided.
+  std::vector<bool> fixed_;
+  /// By node and slot: the node's place in the ring's order.
+  number_list ranks_;
 };
 
 bool has_ended(const copy_list& to, const std::optional<slot_view>& view) {
@@ -308,7 +326,7 @@ std::vector<copy_list> wished_slots(const placement& now, const cluster_sight& s
   // Primaries in the end: who holds what is settled then, and none changes twice.
   if (now.evening && !plan.even_copies() && now.moves.empty())
     plan.even_leads();
-  return plan.take();
+  return plan.result();
 }
 
 std::optional<placement> next_placement(const placement& now, const cluster_sight& sight) {
