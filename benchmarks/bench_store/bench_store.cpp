@@ -306,7 +306,7 @@ int main(int argc, char** argv) {
       ->needs(upkeep);
   app.add_option("--nodes", given.nodes, "Of the upkeep; one is drained where there are more than three")
       ->capture_default_str()
-      ->check(CLI::Range(3, 9))
+      ->check(CLI::Range(3, 64))
       ->needs(upkeep);
   app.add_option("--only", given.only,
                  "Of glocal, bare (its messages and syncs without a store), etcd, redis; none for fail-overs alone")

@@ -222,7 +222,7 @@ int main(int argc, char** argv) {
   // Those two hold all clients up for seconds, in which the others strike many times.
   std::ranges::copy_if(names, std::back_inserter(what.faults),
                        [](auto& name) { return name != "far" && name != "slow"; });
-  app.add_option("--nodes", what.nodes, "Store nodes")->check(CLI::Range(3, 9))->capture_default_str();
+  app.add_option("--nodes", what.nodes, "Store nodes")->check(CLI::Range(3, 64))->capture_default_str();
   app.add_option("--operations", what.operations, "Acknowledged, until it ends");
   app.add_option("--seconds", what.seconds, "Until it ends; 60 when neither is given");
   app.add_option("--clients", what.clients, "Operations under way at once")

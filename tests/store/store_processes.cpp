@@ -32,6 +32,10 @@ std::string address(std::size_t node) {
   return "127.0.0." + std::to_string(node + 1);
 }
 
+bool has_word(const std::string& words, const std::string& word) {
+  return (' ' + words + ' ').find(' ' + word + ' ') != std::string::npos;
+}
+
 } // namespace
 
 store_processes::store_processes(store_processes_options options)
@@ -278,7 +282,7 @@ bool store_processes::is_left_out(std::size_t node) const {
   for (std::size_t other = 0; other < size(); ++other)
     if (other != node)
       for (auto& slot : actors_of(other, "store slot"))
-        without += slot["serving"] == "true" && slot["members"].find(name(node)) == std::string::npos;
+        without += slot["serving"] == "true" && !has_word(slot["members"], name(node));
   return without == options_.slots;
 }
 
@@ -295,7 +299,7 @@ std::size_t store_processes::held_leases() const {
   std::size_t out = 0;
   for (std::size_t node = 0; node < size(); ++node)
     for (auto& slot : actors_of(node, "store slot"))
-      if (slot["members"].find(name(node)) != std::string::npos)
+      if (has_word(slot["members"], name(node)))
         out += std::stoul(slot["leases"]) + (slot["lapsed"] != "0");
   return out;
 }
