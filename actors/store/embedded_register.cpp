@@ -21,6 +21,13 @@ const std::string row_key = "view";
 /// Longer than a sync, shorter than a fail-over.
 constexpr std::chrono::milliseconds answer_time{500};
 
+store::slot_write write_of(store::slot_id slot, const store::register_value& value) {
+  const auto encoded = store::encode(store::set_outcome{store::set_outcome::kind::done, value});
+  std::string text{reinterpret_cast<const char*>(encoded.data()), encoded.size()};
+  return {
+      slot, value.version, {store::put_entry{store::entry{row_table, row_key, std::move(text), value.version, 0}}}, {}};
+}
+
 class remote_register final : public store::config_register {
 public:
   remote_register(caf::event_based_actor& owner, runtime::transport via, runtime::address server)
@@ -89,6 +96,7 @@ caf::behavior embedded_register_server::make_behavior() {
       [this](runtime::wire_cast_atom, const std::string& from, const runtime::wire_message&) {
         note_error("a cast from " + from);
       },
+      [this](flush_atom) { sync(); },
   };
 }
 
@@ -98,38 +106,45 @@ caf::result<runtime::wire_message> embedded_register_server::answer(const runtim
   auto asked = store::decode_register_request(message.view());
   if (!asked || asked->slot >= slot_count_)
     return runtime::make_error(runtime::transport_errc::malformed);
-  auto& value = values_[asked->slot];
-  store::set_outcome outcome{store::set_outcome::kind::done, value};
-  if (asked->wanted && value.version != asked->expected) {
+  const auto changed = unsynced_.find(asked->slot);
+  store::set_outcome outcome{store::set_outcome::kind::done,
+                             changed != unsynced_.end() ? changed->second : values_[asked->slot]};
+  if (asked->wanted && outcome.now.version != asked->expected) {
     outcome.what = store::set_outcome::kind::conflict;
+  } else if (asked->wanted && !broken_.empty()) {
+    outcome = {};
   } else if (asked->wanted) {
-    store::register_value next{value.version + 1, std::move(*asked->wanted)};
-    outcome.now = next;
-    const auto encoded = store::encode(outcome);
-    const store::slot_write write{
-        asked->slot,
-        next.version,
-        {store::put_entry{store::entry{row_table, row_key,
-                                       std::string{reinterpret_cast<const char*>(encoded.data()), encoded.size()},
-                                       next.version, 0}}},
-        {}};
-    if (broken_.empty())
-      if (const auto written = engine_->write({&write, 1}, true); !written) {
-        broken_ = written.error().message;
-        spdlog::critical("the embedded register is out until this node is restarted: {}", broken_);
-        note_error(broken_);
-      }
-    // Whether it is on the disk is not known any more.
-    if (!broken_.empty())
-      return frame(frame_kind::register_reply, store::set_outcome{});
-    value = std::move(next);
+    if (unsynced_.empty())
+      send(this, flush_atom_v); // behind the requests that wait
+    unsynced_[asked->slot] = outcome.now = {outcome.now.version + 1, std::move(*asked->wanted)};
     ++changes_;
-    const auto notice =
-        frame(frame_kind::register_request, store::register_request{asked->slot, value.version, value.view});
+  }
+  if (!unsynced_.contains(asked->slot))
+    return frame(frame_kind::register_reply, outcome);
+  return held_.emplace_back(make_response_promise(), std::move(outcome)).first;
+}
+
+void embedded_register_server::sync() {
+  std::vector<store::slot_write> writes;
+  writes.reserve(unsynced_.size());
+  for (const auto& [slot, value] : unsynced_)
+    writes.push_back(write_of(slot, value));
+  const auto written = engine_->write(writes, true);
+  if (!written) {
+    broken_ = written.error().message;
+    spdlog::critical("the embedded register is out until this node is restarted: {}", broken_);
+    note_error(broken_);
+    unsynced_.clear();
+  }
+  for (auto& [slot, value] : std::exchange(unsynced_, {})) {
+    const auto notice = frame(frame_kind::register_request, store::register_request{slot, value.version, value.view});
     for (const auto& node : nodes_)
       (void)runtime::cast(this, transport_, {node, std::string{store_node_name}}, notice);
+    values_[slot] = std::move(value);
   }
-  return frame(frame_kind::register_reply, outcome);
+  // After a failure it is not known what is on the disk.
+  for (auto& [promise, outcome] : std::exchange(held_, {}))
+    promise.deliver(frame(frame_kind::register_reply, written ? outcome : store::set_outcome{}));
 }
 
 runtime::state_entries embedded_register_server::state_summary() const {

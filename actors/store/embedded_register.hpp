@@ -2,20 +2,26 @@
 // The configuration register without another system: one node keeps it in an engine of its own, the others ask it by
 // frames. There is no fail-over of the register itself: while its node is away, slots keep serving as they are, and
 // none changes its primary or its members.
+//
+// Changes that come during a sync share the next one: a node that dies changes the view of every slot that it had.
 
 #include "actors/store/register_actor.hpp"
 #include "runtime/observed.hpp"
 #include "runtime/transport.hpp"
 #include "store/engine.hpp"
 
+#include <caf/response_promise.hpp>
+
 #include <map>
 #include <memory>
 #include <set>
 #include <string>
+#include <utility>
+#include <vector>
 
 namespace glocal::actors {
 
-/// Register it under register_server_name. Spawn it detached where the engine's disk is one: each change is synced.
+/// Register it under register_server_name. Spawn it detached where the engine's disk is one: it waits for syncs.
 class embedded_register_server final : public runtime::observed_actor {
 public:
   embedded_register_server(caf::actor_config& config, runtime::transport transport,
@@ -23,14 +29,19 @@ public:
 
   caf::behavior make_behavior() override;
   [[nodiscard]] runtime::state_entries state_summary() const override;
+  void on_exit() override { held_.clear(); }
 
 private:
   caf::result<runtime::wire_message> answer(const runtime::wire_message& message);
+  void sync();
 
   const runtime::transport transport_;
   std::shared_ptr<store::engine> engine_;
   store::slot_id slot_count_;
-  std::map<store::slot_id, store::register_value> values_;
+  /// What the disk has, and the changes that the next sync brings there.
+  std::map<store::slot_id, store::register_value> values_, unsynced_;
+  /// Answers that tell of such a change.
+  std::vector<std::pair<caf::response_promise, store::set_outcome>> held_;
   /// That have asked: they are told of changes.
   std::set<std::string> nodes_;
   std::uint64_t changes_ = 0;

@@ -42,6 +42,20 @@ struct register_fixture {
     return *reply;
   }
 
+  /// All are in its mailbox before it looks at the first.
+  std::vector<outcome_kind> ask_at_once(const std::vector<store::register_request>& requests) {
+    std::vector<outcome_kind> out;
+    simulation.system().spawn([&](caf::event_based_actor* self) {
+      for (const auto& each : requests)
+        runtime::request(self, s1, {"s1", std::string{register_server_name}}, frame(frame_kind::register_request, each))
+            .then([&](const runtime::wire_message& reply) {
+              out.push_back(store::decode_register_reply(reply.view())->what);
+            });
+    });
+    simulation.run();
+    return out;
+  }
+
   runtime::simulation simulation;
   runtime::transport s1 = simulation.node("s1"), e1 = simulation.node("e1");
   std::shared_ptr<store::memory_disk> disk = std::make_shared<store::memory_disk>();
@@ -59,6 +73,26 @@ TEST_CASE_METHOD(register_fixture, "an embedded register sets what was expected,
   CHECK(after->now == first->now);
   CHECK(ask({2, after->now.version, store::slot_view{2, b, {a, b}}})->what == outcome_kind::done);
   CHECK(ask({3})->now.version == 0);
+}
+
+TEST_CASE_METHOD(register_fixture, "changes that come together share a sync, and nobody hears of one before it") {
+  disk->broken = GENERATE(false, true);
+  const auto answers = ask_at_once({{0, 0, store::slot_view{1, a, {a}}},
+                                    {1, 0, store::slot_view{1, a, {a}}},
+                                    {1, 0, store::slot_view{1, b, {b}}},
+                                    {1, 1, store::slot_view{2, b, {b}}},
+                                    {1}});
+  if (disk->broken) {
+    CHECK(answers == std::vector(5, outcome_kind::unknown));
+    CHECK(ask({1})->now.version == 0);
+    return;
+  }
+  using enum outcome_kind;
+  CHECK(answers == std::vector{done, done, conflict, done, done});
+  CHECK(disk->syncs == 1);
+  start();
+  CHECK(ask({0})->now.version == 1);
+  CHECK(ask({1})->now == store::register_value{2, {2, b, {b}}});
 }
 
 TEST_CASE_METHOD(register_fixture, "an embedded register whose disk fails says that it does not know") {
