@@ -136,16 +136,17 @@ TEST_CASE("an etcd whose answer comes only after the next attempt has begun is h
                out.status = 503;
                std::call_once(first, [&] { next_attempt.set_value(); });
              }};
-  std::atomic<bool> has_answered = false;
+  std::atomic<bool> has_answered = false, was_overtaken = false;
   liar slow{etcd.endpoints()[0], [&](auto& out) {
               if (has_answered.exchange(true))
                 out.status = 503;
               else
-                next_attempt.get_future().wait();
+                was_overtaken = next_attempt.get_future().wait_for(60s) == std::future_status::ready;
             }};
   etcd_fixture fixture{{slow.endpoint(), fails.endpoint()}};
   const auto outcome = set_register(fixture, 1, 0, {1, a, {a}});
   CHECK(outcome.what == kind::done);
+  CHECK(was_overtaken);
   CHECK(read_register(straight, 1) == outcome.now);
 }
 
