@@ -96,7 +96,7 @@ std::uint64_t slot_health::lag() const {
 }
 
 bool slot_health::is_whole() const {
-  return !primary.empty() &&
+  return !primary.empty() && in_sync.size() >= copies &&
          std::ranges::all_of(placed, [&](const auto& node) { return std::ranges::count(in_sync, node) > 0; });
 }
 
@@ -211,7 +211,8 @@ store_health join_reports(const std::map<std::string, json>& reports) {
   }
   for (auto& node : out.nodes)
     node.drained = drained.contains(node.name);
-  for (const auto& slot : out.slots) {
+  for (auto& slot : out.slots) {
+    slot.copies = out.copies;
     out.unserved += slot.primary.empty();
     out.short_of_copies += !slot.primary.empty() && !slot.is_whole();
     for (auto& node : out.nodes) {

@@ -17,6 +17,8 @@ struct slot_health {
   /// That serves it; empty: nobody says so.
   std::string primary;
   std::uint64_t epoch = 0, committed = 0, revision = 0, keys = 0;
+  /// What the cluster file asks for; `placed` has fewer until the slot has moved after a change of it.
+  std::uint64_t copies = 0;
   /// Who should have it; who must have a write before it is acknowledged: the members of its view.
   std::vector<std::string> placed, in_sync;
   /// Of the primary's log, not yet on this node's disk; members, and who is becoming one.

@@ -46,7 +46,12 @@ TEST_CASE("what is wrong is said in the first line") {
     std::string expected;
   };
   const auto both = report({row(0, 3, true, {"a", "b"}), row(1, 2, true, {"a", "b"})});
+  auto raised = both;
+  raised["copies"] = 3U;
   const std::vector<line> lines{
+      {"more copies are asked for than are placed yet",
+       {{"a", raised}, {"b", both}},
+       "degraded: 2 of 2 slots have fewer than 3 copies"},
       {"a copy is missing",
        {{"a", report({row(0, 3, true, {"a"}), row(1, 2, true, {"a", "b"})})}, {"b", both}},
        "degraded: 1 of 2 slots have fewer than 2 copies"},
