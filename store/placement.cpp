@@ -342,6 +342,17 @@ std::optional<placement> next_placement(const placement& now, const cluster_sigh
     if (hopeless && can_return)
       std::swap(to, move.from);
   }
+  const auto must_leave = [&](const node_name& node) {
+    return next.is_drained(node) ||
+           std::ranges::find(sight.ring.nodes(), node, &ring_node::name) == sight.ring.nodes().end();
+  };
+  // One that waits for a node which has been given up would wait for ever: the slot is planned anew. No copy is lost
+  // by that, as none goes before all that should hold the slot do.
+  std::erase_if(next.moves, [&](const auto& move) {
+    const auto& view = sight.views[move.slot];
+    return view && std::ranges::any_of(next.slots[move.slot],
+                                       [&](const auto& node) { return must_leave(node) && !has_node(*view, node); });
+  });
 
   next.evening |= has_newcomer(next, sight);
   const auto wish = wished_slots(next, sight);
@@ -363,16 +374,10 @@ std::optional<placement> next_placement(const placement& now, const cluster_sigh
     next.slots[slot] = to;
   };
   const auto count = static_cast<slot_id>(next.slots.size());
-  const auto must_leave = [&](slot_id slot) {
-    return std::ranges::any_of(next.slots[slot], [&](const auto& node) {
-      return next.is_drained(node) ||
-             std::ranges::find(sight.ring.nodes(), node, &ring_node::name) == sight.ring.nodes().end();
-    });
-  };
   std::vector<slot_id> order, later;
   for (slot_id slot = 0; slot < count; ++slot)
     if (next.move_of(slot) == nullptr)
-      (must_leave(slot) ? order : later).push_back(slot);
+      (std::ranges::any_of(next.slots[slot], must_leave) ? order : later).push_back(slot);
   std::ranges::copy(later, std::back_inserter(order));
   for (const auto slot : order) {
     if (wish[slot] != next.slots[slot]) {

@@ -76,8 +76,8 @@ struct cluster_sight {
 [[nodiscard]] std::vector<copy_list> wished_slots(const placement& now, const cluster_sight& sight);
 
 /// The next decision; nothing when there is nothing to decide: moves that have ended go from the list, those whose new
-/// node is gone turn back, and as many begin as the bounds allow. REQUIRES: now.slots and sight.views have an entry for
-/// each slot of the ring.
+/// node is gone turn back, those that wait for a drained one are given up, and as many begin as the bounds allow.
+/// REQUIRES: now.slots and sight.views have an entry for each slot of the ring.
 [[nodiscard]] std::optional<placement> next_placement(const placement& now, const cluster_sight& sight);
 
 /// A slot, who should hold it now and who in the end.

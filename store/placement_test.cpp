@@ -281,6 +281,24 @@ TEST_CASE("a move whose new node goes away turns back") {
   CHECK(made.now.moves.empty());
 }
 
+TEST_CASE("a move that waits for a node which is dead and drained is planned anew") {
+  cluster made{ring_of(5, 32)};
+  made.now = *with_drained(made.now, made.sight(), "s5", true);
+  REQUIRE(made.plan());
+  const auto move = made.now.moves.front();
+  // One that was to keep its copy, so that there is no way back either.
+  const auto lost = *std::ranges::find_first_of(made.now.slots[move.slot], move.from);
+  made.dead = {lost};
+  made.lose(lost);
+  made.now = *with_drained(made.now, made.sight(), lost, true);
+  REQUIRE(made.plan());
+  for (const auto& each : made.now.moves)
+    CHECK(std::ranges::count(made.now.slots[each.slot], lost) == 0);
+  made.settle();
+  CHECK(made.copies()[lost] == 0);
+  CHECK(made.copies()["s5"] == 0);
+}
+
 TEST_CASE("whatever happens in between, it comes to an end with every copy where it should be") {
   for (std::uint64_t seed = 1; seed <= last_seed; ++seed) {
     INFO("seed " << seed);

@@ -290,7 +290,7 @@ private:
   void on(renew_leases_event& event);
   void on(revoke_lease_event& event);
   [[nodiscard]] bool has_committed_state() const noexcept;
-  bool may_write(request_id request);
+  bool may_write(request_id request, bool steers = false);
   void wait_for(log_index index, request_id request) { pending_.push_back({index, request}); }
   bool answer_write_once(const batch_event& event);
   void queue_read(read waiting);
@@ -307,7 +307,8 @@ private:
 
   [[nodiscard]] duration since(duration then) const noexcept { return time_ - then; }
   [[nodiscard]] bool is_member() const noexcept { return is_member_; }
-  [[nodiscard]] bool below_min_isr() const noexcept { return view_->view.members.size() < options_.min_isr; }
+  [[nodiscard]] std::size_t min_isr() const noexcept { return placement_.is_single ? 1 : options_.min_isr; }
+  [[nodiscard]] bool below_min_isr() const noexcept { return view_->view.members.size() < min_isr(); }
 
   const slot_id slot_;
   const member self_;

@@ -14,6 +14,19 @@ bool reads_only(const operation_list& operations) noexcept {
   return std::ranges::all_of(operations, [](const auto& op) { return op.what == operation_view::kind::get; });
 }
 
+/// Only the placement can get a slot that is below min ISR another member, so its own slot must take it even then. It
+/// is no more at risk than the rest of that slot, which can't go on without this member anyway.
+constexpr bool steers_only(table_set changed) noexcept {
+  return changed == set_of(table::placement);
+}
+
+table_set tables_of(const operation_list& operations) noexcept {
+  table_set out = 0;
+  for (const auto& op : operations)
+    out |= set_of(op.table);
+  return out;
+}
+
 } // namespace
 
 bool replica::serving() const noexcept {
@@ -32,7 +45,7 @@ bool replica::has_committed_state() const noexcept {
   return is_member() && (applied_ >= member_from_ || !holds(rule::replays_first));
 }
 
-bool replica::may_write(request_id request) {
+bool replica::may_write(request_id request, bool steers) {
   if (!serving()) {
     std::optional<node_name> primary;
     if (leader_ && *leader_ != self_)
@@ -40,7 +53,7 @@ bool replica::may_write(request_id request) {
     out_.emplace_back(redirect_action{request, std::move(primary)});
     return false;
   }
-  if (below_min_isr() && holds(rule::min_isr)) {
+  if (below_min_isr() && !steers && holds(rule::min_isr)) {
     refuse(request, store_error::unavailable);
     return false;
   }
@@ -61,7 +74,7 @@ void replica::on(batch_event& event) {
       queue_read(std::move(event));
     return;
   }
-  if (!may_write(event.request))
+  if (!may_write(event.request, serving() && below_min_isr() && steers_only(tables_of(event.operations))))
     return;
   batch_command command{std::move(event.operations), {}};
   for (const auto& grant : event.leases)
@@ -208,7 +221,7 @@ void replica::apply_committed() {
       continue;
     // Committed by fewer than min_isr members: it holds, but one disk more and it would not. Unknown is the honest
     // word.
-    if (below_min_isr() && holds(rule::min_isr))
+    if (below_min_isr() && !steers_only(entry.what.tables()) && holds(rule::min_isr))
       refuse(pending_.front().request, store_error::timeout);
     else
       out_.emplace_back(reply_action{pending_.front().request, std::move(results)});

@@ -116,6 +116,8 @@ struct placement_event {
   bool firm = true;
   /// The first of them should lead now, not only when there is need of another primary.
   bool lead = false;
+  /// One copy is all that it shall have, or had before the move under way: that one acknowledges, whatever min_isr.
+  bool is_single = false;
 };
 /// Nobody waits for the processor now: time for what the replica has put off (replica::has_put_off).
 struct spare_time_event {};

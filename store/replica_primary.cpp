@@ -194,7 +194,7 @@ bool replica::resign(slot_view& wanted) const {
     // Half: a disk that stopped together with ours may have got a moment further.
     return known.match > durable_ && !known.replaced && since(known.progressed) < options_.drop_after / 2;
   });
-  if (able.empty() || able.size() < options_.min_isr)
+  if (able.empty() || able.size() < min_isr())
     return false;
   // By the ring's order, so that the slots of one node go to all others.
   const auto& desired = placement_.desired;
@@ -230,7 +230,7 @@ void replica::drop_members(slot_view& wanted) const {
                   [&](const auto& who) { return std::find(some.begin(), some.end(), who) != some.end(); });
   };
   drop(lost);
-  if (wanted.members.size() >= slow.size() + options_.min_isr)
+  if (wanted.members.size() >= slow.size() + min_isr())
     drop(slow);
 }
 

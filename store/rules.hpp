@@ -20,6 +20,7 @@ enum class rule : std::uint8_t {
   /// 1. ... and takes none of it back: a snapshot that ends within its log is not installed over it.
   snapshot_keeps_log,
   /// 2. New writes are refused below min_isr members; what a smaller view commits is not acknowledged either.
+  /// The placement's own row is exempt.
   min_isr,
   /// 3. Only a registered member takes over.
   member_takes_over,

@@ -115,6 +115,7 @@ void client_watches::open_stream(const key& name, std::size_t node, std::vector<
           return;
         // It may run all the same, when only the answer was lost.
         lose(name, *at->second, id, true, true);
+        elsewhere_(); // all who had these slots may be gone for good
       });
 }
 

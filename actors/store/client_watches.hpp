@@ -34,7 +34,7 @@ public:
   /// Of each slot its nodes, as indices in the ring; the one in front is asked.
   using host_lists = std::vector<std::vector<std::size_t>>;
 
-  /// @param elsewhere called when a node did not have what it should: slots may have moved.
+  /// @param elsewhere called when a node did not have what it should, or did not answer: slots may have moved.
   /// @param requests the client's, which outlive this.
   client_watches(runtime::observed_actor& self, runtime::transport transport,
                  std::shared_ptr<const store::hash_ring> ring, host_lists hosts, std::function<void()> elsewhere,

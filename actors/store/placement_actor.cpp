@@ -1,5 +1,6 @@
 #include "actors/store/placement_actor.hpp"
 
+#include "actors/store/frames.hpp"
 #include "base/log.hpp"
 #include "store/slots.hpp"
 
@@ -135,6 +136,14 @@ bool placement_actor::plans() const {
   return false;
 }
 
+/// Nodes connect when they have something to say to each other, and two that share no slot have not.
+void placement_actor::call_others() {
+  for (const auto& node : settings_.ring->nodes())
+    if (node.name != transport_.node && !peers_.contains(node.name))
+      (void)runtime::cast(this, transport_, {node.name, std::string{store_node_name}},
+                          frame(store::frame_kind::replica_messages, std::vector<store::replica_message>{}));
+}
+
 store::cluster_sight placement_actor::sight(const views& known) const {
   store::cluster_sight out{*settings_.ring, settings_.replicas, peers_, {}};
   out.alive.insert(transport_.node);
@@ -157,6 +166,7 @@ void placement_actor::ask_views(std::vector<store::slot_id> fresh, const std::fu
 void placement_actor::plan() {
   if (proposing_ || std::exchange(planning_, true))
     return;
+  call_others();
   std::vector<store::slot_id> fresh;
   if (now_)
     for (const auto& move : now_->moves)

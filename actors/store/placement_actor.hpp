@@ -61,6 +61,7 @@ private:
   void ask_views(std::vector<store::slot_id> fresh, const std::function<void(const views&)>& use);
   [[nodiscard]] store::cluster_sight sight(const views& known) const;
   [[nodiscard]] bool plans() const;
+  void call_others();
   void arm();
 
   const placement_settings settings_;

@@ -156,11 +156,12 @@ void store_client::line_up(item&& one) {
   auto& to = lanes_[node_of(one.slot)];
   const auto bytes = payload_bytes(one.op);
   const auto patience = one.owner->patience;
-  auto last =
-      std::find_if(to.queue.rbegin(), to.queue.rend(), [&](const auto& each) { return each.patience == patience; });
+  const bool steers = table_of(one.op) == store::table::placement;
+  auto last = std::find_if(to.queue.rbegin(), to.queue.rend(),
+                           [&](const auto& each) { return each.patience == patience && each.steers == steers; });
   if (last == to.queue.rend() || last->items->size() == store::limits::batch_operations ||
       last->bytes + bytes > store::limits::batch_bytes) {
-    to.queue.push_back({.items = std::make_shared<std::vector<item>>(), .patience = patience});
+    to.queue.push_back({.items = std::make_shared<std::vector<item>>(), .steers = steers, .patience = patience});
     last = to.queue.rbegin();
     last->items->reserve(to.usual);
   }

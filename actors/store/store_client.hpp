@@ -125,6 +125,8 @@ private:
       flight items;
       std::size_t bytes = 0;
       bool has_writes = false;
+      /// Of the placement alone: a slot that is below min ISR takes those, and refuses what comes with any other.
+      bool steers = false;
       /// That of all its calls.
       std::chrono::milliseconds patience{};
     };

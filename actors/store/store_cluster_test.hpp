@@ -1,6 +1,6 @@
 #pragma once
-// Store nodes (three, unless a test wants more) that keep three copies of each slot, and one node that uses them, in
-// virtual time on an in-memory network with a register in memory.
+// Store nodes that keep copies of each slot (three of each, unless a test wants otherwise), and one node that uses
+// them, in virtual time on an in-memory network with a register in memory.
 
 #include "actors/store/actor_store.hpp"
 #include "actors/store/memory_storage.hpp"
@@ -92,9 +92,9 @@ public:
   };
 
   explicit store_cluster(std::optional<std::uint64_t> seed = std::nullopt, glocal::store::slot_options slots = {},
-                         int nodes = 3, std::size_t memory_bytes = ~std::size_t{0})
+                         int nodes = 3, std::size_t memory_bytes = ~std::size_t{0}, std::size_t replicas = 3)
       : sim{seed}, slots_{slots}, memory_bytes_{memory_bytes} {
-    write_cluster_file(nodes);
+    write_cluster_file(nodes, replicas);
     for (const auto& each : ring->nodes())
       start(each.name);
     edge = sim.node("e1");
@@ -113,8 +113,9 @@ public:
   void run_until_idle() override { sim.run(); }
   void advance(std::chrono::milliseconds by) override { sim.advance(by); }
 
-  /// Nodes and clients that start from now on know of so many store nodes.
-  void write_cluster_file(int nodes) {
+  /// Nodes and clients that start from now on know of so many store nodes, and copies of each slot.
+  void write_cluster_file(int nodes, std::size_t replicas = 3) {
+    replicas_ = replicas;
     std::vector<glocal::store::ring_node> names;
     for (int i = 1; i <= nodes; ++i)
       names.push_back({"s" + std::to_string(i), ""});
@@ -127,6 +128,7 @@ public:
     host.disks.memory_bytes = memory_bytes_;
     store_node_settings settings;
     settings.ring = ring;
+    settings.replicas = replicas_;
     settings.replica.watches = slots_;
     settings.config_register = process_register::factory(registers);
     host.node =
@@ -135,6 +137,7 @@ public:
     host.client = add_client(host.transport);
     placement_settings where;
     where.ring = ring;
+    where.replicas = replicas_;
     host.placement = sim.own(sim.system().spawn<placement_actor>(where, host.transport, host.client));
     host.transport.directory->add(std::string{placement_name}, host.placement);
     sim.run();
@@ -209,6 +212,7 @@ public:
   caf::actor add_client(const runtime::transport& at) {
     store_client_settings settings;
     settings.ring = ring;
+    settings.replicas = replicas_;
     auto made = sim.own(sim.system().spawn<store_client>(settings, at));
     at.directory->add(std::string{store_client_name}, made);
     return made;
@@ -257,7 +261,7 @@ public:
 
 private:
   glocal::store::slot_options slots_;
-  std::size_t memory_bytes_;
+  std::size_t memory_bytes_, replicas_ = 0;
 };
 
 } // namespace glocal::actors

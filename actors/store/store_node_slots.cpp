@@ -13,8 +13,11 @@ namespace glocal::actors {
 namespace messages = store_messages;
 
 store::placement_event store_node::placement_of(store::slot_id slot) const {
-  if (placement_)
-    return {placement_->slots[slot], true, placement_->move_of(slot) != nullptr};
+  if (placement_) {
+    const auto& desired = placement_->slots[slot];
+    const auto* move = placement_->move_of(slot);
+    return {desired, true, move != nullptr, desired.size() == 1 || (move != nullptr && move->from.size() == 1)};
+  }
   const auto copies = std::min(settings_.replicas, settings_.ring->nodes().size());
   return {*settings_.ring->owners(slot, copies), is_placed_, false};
 }

@@ -30,7 +30,7 @@ using nlohmann::json;
 struct arguments {
   load_plan plan;
   double seconds = 10;
-  std::size_t fail_overs = 0, upkeep_rows = 0, nodes = 3, slots = 64, reserve_mib = 1024, memory_mib = 0;
+  std::size_t fail_overs = 0, upkeep_rows = 0, nodes = 3, slots = 64, replicas = 3, reserve_mib = 1024, memory_mib = 0;
   std::size_t most_peak_mib = 0;
   unsigned round_trip_ms = 0;
   bool as_json = false, smoke = false, with_leader = false, each_second = false, pinned = false, merging = false;
@@ -46,6 +46,7 @@ test::store_processes_options cluster_of(const arguments& given, std::vector<std
   return {.program = given.program,
           .nodes = given.nodes,
           .slots = given.slots,
+          .replicas = given.replicas,
           .etcd = std::move(etcd),
           .round_trip = std::chrono::milliseconds{given.round_trip_ms},
           .memory_mib = given.memory_mib,
@@ -281,6 +282,9 @@ int main(int argc, char** argv) {
   app.add_option("--slots", given.slots)
       ->capture_default_str()
       ->check(CLI::Range(std::size_t{1}, store::limits::slots));
+  app.add_option("--replicas", given.replicas, "Copies of each slot, as far as there are nodes")
+      ->capture_default_str()
+      ->check(CLI::Range(1, 7));
   auto* reserve =
       app.add_option("--reserve", given.reserve_mib,
                      "MiB of memory that each store node takes at its start, with room for its log; 0: none")

@@ -6,10 +6,10 @@ namespace glocal::sim {
 
 std::string_view name(fault what) noexcept {
   static constexpr std::string_view names[] = {
-      "crash",           "crash_all",        "pause",        "partition",    "one_way",
-      "bridge",          "flapping",         "lossy",        "slow_network", "slow_disk",
-      "broken_disk",     "full_disk",        "hung_disk",    "wiped_disk",   "clock_jump",
-      "register_outage", "register_replies", "register_cut", "placement",    "muted"};
+      "crash",     "crash_all",  "pause",        "partition",       "one_way",          "bridge",
+      "flapping",  "lossy",      "slow_network", "slow_disk",       "broken_disk",      "full_disk",
+      "hung_disk", "wiped_disk", "clock_jump",   "register_outage", "register_replies", "register_cut",
+      "placement", "muted",      "resize"};
   return names[static_cast<std::size_t>(what)];
 }
 
@@ -20,6 +20,9 @@ std::vector<scenario> all_scenarios() {
       {"calm", {}},
       {"outage", {}},
       {"muted", {fault::muted}},
+      {"resize",
+       {fault::resize, fault::resize, fault::crash, fault::pause, fault::partition, fault::register_replies,
+        fault::slow_disk}},
       // Members come and go while the register's answers are lost and those who come are slow.
       {"joiners",
        {fault::register_replies, fault::slow_disk, fault::slow_disk, fault::crash, fault::pause, fault::one_way,
@@ -222,13 +225,14 @@ void faults::inject(fault what) {
       world_.config.cut.erase(which);
     });
   case fault::placement: return move();
+  case fault::resize: return resize();
   }
 }
 
-/// A node joins and another one leaves, where there are more than three.
+/// A node joins and another one leaves, where there are more than copies.
 void faults::move() {
   auto next = placement_.desired;
-  if (nodes_.size() > 3) {
+  if (nodes_.size() > next.size()) {
     for (auto& place : next)
       if (world_.rolls.chance(0.4)) {
         const auto& other = nodes_[world_.rolls.below(nodes_.size())]->name();
@@ -238,6 +242,15 @@ void faults::move() {
   }
   std::rotate(next.begin(), next.begin() + static_cast<std::ptrdiff_t>(world_.rolls.below(next.size())), next.end());
   place({std::move(next), true, world_.rolls.below(4) != 0});
+}
+
+void faults::resize() {
+  std::vector<store::node_name> next(1 + world_.rolls.below(nodes_.size()));
+  auto number = world_.rolls.below(nodes_.size());
+  for (auto& place : next)
+    place = nodes_[number++ % nodes_.size()]->name();
+  const bool is_single = next.size() == 1 || placement_.desired.size() == 1;
+  place({std::move(next), true, true, is_single});
 }
 
 bool faults::ambush(const store::slot_view& before, const store::slot_view& now) {

@@ -32,6 +32,7 @@ private:
   void disconnect(std::size_t one, std::size_t other);
   void cut(const std::vector<std::pair<std::size_t, std::size_t>>& links, duration length);
   void move();
+  void resize();
   [[nodiscard]] bool may_wipe(std::size_t which) const;
   [[nodiscard]] duration length(int low_ms, int high_ms) {
     return world_.rolls.between(std::chrono::milliseconds{low_ms}, std::chrono::milliseconds{high_ms});

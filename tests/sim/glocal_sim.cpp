@@ -14,15 +14,17 @@ int main(int argc, char** argv) {
                "per-key linearizability, equal state per index, one primary per epoch, no acknowledged write lost,\n"
                "no gap in a watch, no lease ended early, and a whole slot after everything has healed."};
   app.footer("Examples:\n  glocal-sim --seeds 1..500\n  glocal-sim --seeds 1..100 --scenario wiped_disk\n"
-             "  glocal-sim --seeds 42..42 --verbose\n"
+             "  glocal-sim --seeds 1..100 --replicas 5\n  glocal-sim --seeds 42..42 --verbose\n"
              "Exit codes: 0 no violation; 1 a violation; 2 usage.");
   std::string range = "1..100", scenario = "mixed";
   bool verbose = false;
+  std::size_t copies = sim::settings{}.copies;
   std::vector<std::string> names;
   for (const auto& each : sim::all_scenarios())
     names.push_back(each.name);
   app.add_option("--seeds", range, "First and last seed, as A..B (or one seed)")->capture_default_str();
   app.add_option("--scenario", scenario, "Which faults")->check(CLI::IsMember(names))->capture_default_str();
+  app.add_option("--replicas", copies, "Copies of the slot")->check(CLI::Range(1, 7))->capture_default_str();
   app.add_flag("--verbose", verbose, "Print what happens in each run");
   try {
     app.parse(argc, argv);
@@ -43,7 +45,7 @@ int main(int argc, char** argv) {
   const auto began = std::chrono::steady_clock::now();
   std::size_t runs = 0, failed = 0, operations = 0, acknowledged = 0, undecided = 0, views = 0;
   for (auto seed = first; seed <= last; ++seed) {
-    const auto result = sim::run({seed, scenario, verbose});
+    const auto result = sim::run({seed, scenario, verbose, copies});
     ++runs;
     operations += result.operations;
     acknowledged += result.acknowledged;
@@ -56,7 +58,8 @@ int main(int argc, char** argv) {
     ++failed;
     for (const auto& each : result.violations)
       std::printf("seed %llu: %s\n", seed, each.c_str());
-    std::printf("replay: %s --seeds %llu..%llu --scenario %s --verbose\n", argv[0], seed, seed, scenario.c_str());
+    std::printf("replay: %s --seeds %llu..%llu --scenario %s --replicas %zu --verbose\n", argv[0], seed, seed,
+                scenario.c_str(), copies);
   }
   const std::chrono::duration<double> took = std::chrono::steady_clock::now() - began;
   std::printf("%zu runs of %s: %zu with violations; %zu operations, %zu writes acknowledged, %zu view changes, "

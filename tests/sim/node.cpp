@@ -58,7 +58,7 @@ void node::start() {
   world_.log(name_ + " starts with its log up to " + sim::name(process_->log().last()));
   // As a real one: what the ring says first, then what was decided.
   auto early = placement_;
-  early.firm = false;
+  early.firm = early.is_single = false;
   feed(std::move(early));
   if (!placement_.desired.empty())
     world_.time.after(duration{150'000}, if_alive([this] { feed(placement_); }));
@@ -195,6 +195,8 @@ void node::step(store::replica_event event) {
   try {
     if (const auto* message = std::get_if<store::replica_message>(&event))
       process_->hear(message->from.node);
+    if (const auto* placed = std::get_if<store::placement_event>(&event))
+      is_single_ = placed->is_single;
     process_->take(event);
     if (std::holds_alternative<store::tick_event>(event)) {
       process_->trim(memory_bytes_);
@@ -340,7 +342,8 @@ void node::carry_out(store::replica_action& action) {
   } else if (auto* reply = std::get_if<store::reply_action>(&action)) {
     // A write's reply follows its apply_action.
     if (const auto asked = asked_.find(reply->request); asked != asked_.end() && asked->second.writes)
-      world_.must.acknowledged(last_applied_, world_.durable_copies(last_applied_), world_.options.min_isr);
+      world_.must.acknowledged(last_applied_, world_.durable_copies(last_applied_),
+                               is_single_ ? 1 : world_.options.min_isr);
     finish(reply->request, results{reply->results.begin(), reply->results.end()});
   } else if (auto* no = std::get_if<store::refuse_action>(&action)) {
     finish(no->request, refused{no->why});

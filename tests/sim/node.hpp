@@ -114,6 +114,8 @@ private:
   double rate_;
   duration offset_, greeted_{};
   store::placement_event placement_;
+  /// As its replica has been told last.
+  bool is_single_ = false;
   store::replica_options options_;
   std::shared_ptr<store::epoch_count> epochs_;
   std::map<store::node_name, store::confirm_rounds> rounds_;

@@ -22,6 +22,15 @@ constexpr std::uint64_t seeds_each = 2; // ten times slower; what it looks for n
 constexpr std::uint64_t seeds_each = 5;
 #endif
 
+TEST_CASE("a slot keeps its promises with any number of copies") {
+  for (const std::size_t copies : {1U, 2U, 4U, 5U, 7U})
+    for (std::uint64_t seed = 1; seed <= seeds_each * seeds_each; ++seed) {
+      const auto result = run({.seed = seed, .copies = copies});
+      INFO("replay: glocal-sim --seeds " << seed << " --replicas " << copies << " --verbose");
+      CHECK(result.violations == std::vector<std::string>{});
+    }
+}
+
 TEST_CASE("every kind of fault is survived") {
   for (const auto& each : all_scenarios())
     for (std::uint64_t seed = 1; seed <= seeds_each; ++seed) {

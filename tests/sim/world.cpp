@@ -70,6 +70,7 @@ world::world(const settings& what)
                                                                                            must_, {},     {},   {},
                                                                                            {},    {},     {},   {}} {
   around_.long_turns = what.scenario == "turns";
+  around_.options.min_isr = std::min(around_.options.min_isr, what.copies);
   // Small, so that what is rare with the real numbers happens in every run.
   around_.options.retained_entries = 20;
   around_.options.watches.history_changes = 60;
@@ -124,7 +125,8 @@ world::world(const settings& what)
                 " primary " + name(value.view.primary) + " members" + members);
     const auto before = std::exchange(last_view_, value.view);
     // Nothing fails here: whoever goes, another one came first.
-    if (what_.scenario == "placement" && before.members.size() >= 3 && value.view.members.size() < 3)
+    if (what_.scenario == "placement" && before.members.size() >= what_.copies &&
+        value.view.members.size() < what_.copies)
       must_.violation("a move left the slot with " + std::to_string(value.view.members.size()) + " copies");
     if (what_.scenario == "joiners" && faults_->ambush(before, value.view))
       return;
@@ -133,7 +135,7 @@ world::world(const settings& what)
       if (!config_.cut.contains(i) && rolls_.chance(0.7))
         time_.after(rolls_.between(duration{500}, duration{20'000}), [this, i, value] { nodes_[i]->hear_of(value); });
   };
-  const auto count = 3 + rolls_.below(3);
+  const auto count = what.copies + rolls_.below(3);
   for (std::size_t i = 0; i < count; ++i)
     nodes_.push_back(std::make_unique<node>(around_, i));
   const cluster reach{around_, nodes_};
@@ -161,9 +163,13 @@ outcome world::run() {
 }
 
 void world::play() {
-  for (auto& each : nodes_)
+  store::placement_event first;
+  for (auto& each : nodes_) {
     each->start();
-  faults_->place({{"a", "b", "c"}});
+    if (first.desired.size() < what_.copies)
+      first.desired.push_back(each->name());
+  }
+  faults_->place(std::move(first));
   for (auto& each : clients_)
     each->run();
   for (auto& each : owners_)

@@ -35,6 +35,8 @@ enum class fault : std::uint8_t {
   placement,
   /// Has a scenario of its own, and is not among the fault_count that others draw from.
   muted,
+  /// Nor is this: the slot shall have another number of copies.
+  resize,
 };
 inline constexpr std::size_t fault_count = 19;
 [[nodiscard]] std::string_view name(fault what) noexcept;
@@ -43,13 +45,15 @@ struct scenario {
   std::string name;
   std::vector<fault> faults;
 };
-/// mixed, turns, calm, outage, joiners, moves, and one for each fault by its name.
+/// mixed, turns, calm, outage, joiners, moves, resize, and one for each fault by its name.
 [[nodiscard]] std::vector<scenario> all_scenarios();
 
 struct settings {
   std::uint64_t seed = 1;
   std::string scenario = "mixed";
   bool verbose = false;
+  /// Of the slot, as `store.replicas`; there are up to two nodes more.
+  std::size_t copies = 3;
 };
 
 struct outcome {

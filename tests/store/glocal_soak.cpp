@@ -26,25 +26,27 @@ constexpr std::size_t progress_in_fault = 500;
 constexpr std::size_t small_memory_mib = 64, large_value_bytes = std::size_t{16} << 10;
 
 struct plan {
-  std::size_t nodes = 3, operations = 0, clients = 32, calm = 500;
+  std::size_t nodes = 3, slots = 32, replicas = 3, operations = 0, clients = 32, calm = 500;
   double seconds = 0;
   unsigned round_trip_ms = 0;
   std::uint64_t seed = 1;
-  bool cold = false;
+  bool cold = false, embedded = false;
   std::vector<std::string> faults;
 };
 
 class soak {
 public:
   explicit soak(const plan& what)
-      : plan_{what}, random_{what.seed}, cluster_{{.program = GLOCALD,
-                                                   .nodes = what.nodes,
-                                                   .slots = 32,
-                                                   .etcd = etcd_.endpoints(),
-                                                   .relays = true,
-                                                   .round_trip = std::chrono::milliseconds{what.round_trip_ms},
-                                                   .memory_mib = what.cold ? small_memory_mib : 0,
-                                                   .failing_disk = FAILING_DISK}} {
+      : plan_{what}, random_{what.seed}, etcd_{what.embedded ? nullptr : std::make_unique<etcd_cluster>()},
+        cluster_{{.program = GLOCALD,
+                  .nodes = what.nodes,
+                  .slots = what.slots,
+                  .replicas = what.replicas,
+                  .etcd = etcd_ ? etcd_->endpoints() : std::vector<std::string>{},
+                  .relays = true,
+                  .round_trip = std::chrono::milliseconds{what.round_trip_ms},
+                  .memory_mib = what.cold ? small_memory_mib : 0,
+                  .failing_disk = FAILING_DISK}} {
     cluster_.await_whole(patience);
   }
 
@@ -56,7 +58,7 @@ public:
     how.scans_and_watches = true;
     if (plan_.cold) {
       // Each node has twice what fits. A key is wanted by a few at once, and then not until it has left memory.
-      const auto rows = 2 * (small_memory_mib << 20) / large_value_bytes * plan_.nodes / 3;
+      const auto rows = 2 * (small_memory_mib << 20) / large_value_bytes * plan_.nodes / plan_.replicas;
       how.value_bytes = large_value_bytes;
       how.operations_per_key = 4;
       how.generations = std::max<std::size_t>(rows / how.keys, 1);
@@ -123,8 +125,11 @@ private:
     std::printf("%zu copies of rows are cold; readers brought %zu since their nodes started last\n", cold, read);
   }
   static std::string name(std::size_t node) { return "s" + std::to_string(node + 1); }
-  /// Half of them hit where most is going on.
-  std::size_t victim() { return random_() % 2 == 0 ? busiest(cluster_) : random_() % cluster_.size(); }
+  /// Half of them hit where most is going on. Never the node of an embedded register: without it nobody takes over.
+  std::size_t victim() {
+    const auto node = random_() % 2 == 0 ? busiest(cluster_) : random_() % cluster_.size();
+    return plan_.embedded && node == 0 ? 1 + random_() % (cluster_.size() - 1) : node;
+  }
 
   std::string kill(const workload& load, bool wiped) {
     const auto node = victim();
@@ -189,7 +194,7 @@ private:
     return "all killed";
   }
   std::string stop_register(const workload& load) {
-    auto& member = etcd_.at(random_() % 3);
+    auto& member = etcd_->at(random_() % 3);
     member.stop();
     load.await_progress(progress_in_fault, patience);
     member.resume();
@@ -198,7 +203,8 @@ private:
 
   const plan plan_;
   std::mt19937_64 random_;
-  etcd_cluster etcd_;
+  /// Null where the register is embedded.
+  std::unique_ptr<etcd_cluster> etcd_;
   store_processes cluster_;
   clock::time_point began_;
   std::size_t faults_ = 0;
@@ -223,6 +229,11 @@ int main(int argc, char** argv) {
   std::ranges::copy_if(names, std::back_inserter(what.faults),
                        [](auto& name) { return name != "far" && name != "slow"; });
   app.add_option("--nodes", what.nodes, "Store nodes")->check(CLI::Range(3, 64))->capture_default_str();
+  app.add_option("--slots", what.slots)->check(CLI::Range(std::size_t{1}, store::limits::slots))->capture_default_str();
+  app.add_option("--replicas", what.replicas, "Copies of each slot; fewer than three could not go on during a fault")
+      ->check(CLI::Range(3, 7))
+      ->capture_default_str();
+  app.add_flag("--embedded", what.embedded, "The register is at the first node, not in etcd; faults spare that node");
   app.add_option("--operations", what.operations, "Acknowledged, until it ends");
   app.add_option("--seconds", what.seconds, "Until it ends; 60 when neither is given");
   app.add_option("--clients", what.clients, "Operations under way at once")
@@ -241,6 +252,14 @@ int main(int argc, char** argv) {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? 0 : 2;
+  }
+  if (what.embedded)
+    std::erase(what.faults, "register");
+  if (what.faults.empty() || what.replicas > what.nodes) {
+    std::fprintf(stderr, "glocal-soak: %s\n",
+                 what.faults.empty() ? "the fault 'register' stops an etcd: leave --embedded out"
+                                     : "give no more --replicas than --nodes");
+    return 2;
   }
   if (what.operations == 0 && what.seconds == 0)
     what.seconds = 60;

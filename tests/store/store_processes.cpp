@@ -92,7 +92,7 @@ cpu_set store_processes::share_of(std::size_t process) const {
 void store_processes::write_config(std::size_t reader) {
   std::ofstream file{config_of(reader)};
   file << "cluster: " << cluster_name << "\nmanagement: 127.0.0.0/8\nunderlay: {routers: [r]}\n"
-       << "store: {slots: " << options_.slots;
+       << "store: {slots: " << options_.slots << ", replicas: " << std::min(options_.replicas, size());
   if (options_.memory_mib != 0)
     file << ", memory_mib: " << options_.memory_mib;
   if (options_.reserve_mib != 0)
@@ -120,6 +120,12 @@ void store_processes::write_config(std::size_t reader) {
     throw std::runtime_error{"the cluster file can't be written"};
 }
 
+void store_processes::set_replicas(std::size_t replicas) {
+  options_.replicas = replicas;
+  for (std::size_t i = 0; i < size(); ++i)
+    write_config(i);
+}
+
 void store_processes::start_client() {
   std::vector<store::ring_node> nodes;
   for (std::size_t i = 0; i < size(); ++i)
@@ -141,6 +147,7 @@ void store_processes::start_client() {
   transport_ = listening->transport;
   actors::store_client_settings settings;
   settings.ring = ring_;
+  settings.replicas = options_.replicas;
   client_ = system_->spawn<actors::store_client>(settings, transport_);
   tcp.directory->add(std::string{actors::store_client_name}, client_);
 }
@@ -284,6 +291,15 @@ bool store_processes::is_left_out(std::size_t node) const {
       for (auto& slot : actors_of(other, "store slot"))
         without += slot["serving"] == "true" && !has_word(slot["members"], name(node));
   return without == options_.slots;
+}
+
+std::size_t store_processes::fewest_members() const {
+  std::vector<std::size_t> members(options_.slots);
+  for (std::size_t node = 0; node < size(); ++node)
+    for (auto& slot : actors_of(node, "store slot"))
+      if (slot["serving"] == "true")
+        members.at(std::stoul(slot["slot"])) = 1 + static_cast<std::size_t>(std::ranges::count(slot["members"], ' '));
+  return std::ranges::min(members);
 }
 
 std::size_t store_processes::epochs() const {

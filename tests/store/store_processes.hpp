@@ -30,6 +30,8 @@ struct store_processes_options {
   std::string program;
   std::size_t nodes = 3;
   std::size_t slots = 16;
+  /// Copies of each, as far as there are nodes.
+  std::size_t replicas = 3;
   /// Endpoints of an etcd that has the register; none: embedded at the first node.
   std::vector<std::string> etcd{};
   /// Links between nodes lead over relays, and can be cut.
@@ -62,6 +64,8 @@ public:
   /// SIGKILL, and what the node was is gone.
   void kill(std::size_t node);
   void start(std::size_t node);
+  /// Nodes that start from now on keep so many copies. REQUIRES: no relays.
+  void set_replicas(std::size_t replicas);
   /// Removes all that a node has on disk. REQUIRES: it was killed.
   void wipe(std::size_t node) const;
   /// From now on what the node writes to files with `part` in their path fails with `error`; `mend_disk` ends it.
@@ -111,6 +115,8 @@ public:
   [[nodiscard]] std::size_t backlog_bytes(std::size_t node) const { return number(node, "backlog_bytes"); }
   /// The others serve all slots, and none of these has it for a member. It is not asked itself.
   [[nodiscard]] bool is_left_out(std::size_t node) const;
+  /// Of the slot that has least, as its primary says; 0 while one has none.
+  [[nodiscard]] std::size_t fewest_members() const;
   /// The sum of all slots' epochs.
   [[nodiscard]] std::size_t epochs() const;
   /// By all members of all slots together; one that has ended counts until its rows are erased.
@@ -150,7 +156,7 @@ private:
   void await(std::chrono::seconds patience, const std::function<std::string()>& missing) const;
   void start_client();
 
-  const store_processes_options options_;
+  store_processes_options options_;
   const cpu_set all_cpus_ = usable_cpus();
   std::filesystem::path directory_;
   /// The nodes', and the last one is the client's.

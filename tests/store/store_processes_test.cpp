@@ -105,6 +105,27 @@ TEST_CASE("a store node is drained and takes its share again under load, and no 
   end_and_check(load);
 }
 
+TEST_CASE("a store with one copy of each slot gets three under load, and then survives the loss of a disk") {
+  store_processes cluster{{.program = GLOCALD, .replicas = 1}};
+  cluster.await_whole(patience);
+  // From then on the cluster's decision counts, not the ring.
+  cluster.await(patience, "no placement", [&] { return cluster.post(0, "rebalance", "{}") == 200; });
+  workload load{cluster, chosen()};
+  cluster.set_replicas(3);
+  for (std::size_t node = 0; node < cluster.size(); ++node) {
+    load.await_progress(500, patience);
+    cluster.kill(node);
+    cluster.start(node);
+  }
+  cluster.await(patience, "copies are missing", [&] { return cluster.fewest_members() == 3; });
+  cluster.kill(2);
+  cluster.wipe(2);
+  load.await_progress(500, patience);
+  cluster.start(2);
+  cluster.await_whole(patience);
+  end_and_check(load);
+}
+
 TEST_CASE("a store node takes its reserve when it starts, and keeps it") {
   constexpr std::size_t reserve_mib = 256;
   store_processes cluster{{.program = GLOCALD, .nodes = 1, .reserve_mib = reserve_mib}};

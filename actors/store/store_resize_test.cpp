@@ -1,0 +1,333 @@
+// A store that gets another size while it has rows: more or fewer nodes, more or fewer copies, nodes that are lost for
+// good.
+
+#include "actors/store/steered_cluster_test.hpp"
+
+#include <spdlog/fmt/fmt.h>
+
+#include <array>
+#include <cstdlib>
+#include <deque>
+#include <random>
+
+using namespace glocal;
+using namespace glocal::actors;
+namespace messages = store_messages;
+
+namespace {
+
+constexpr int most_nodes = 7;
+#ifdef __SANITIZE_ADDRESS__
+constexpr unsigned long stories = 2; // ten times slower; what it looks for needs no rare seed
+#else
+constexpr unsigned long stories = 45;
+#endif
+
+struct store_size {
+  int nodes = 0;
+  std::size_t copies = 0;
+};
+
+/// With rows in it, and what an operator does by docs/store-api.md.
+struct resized_cluster : steered_cluster {
+  explicit resized_cluster(store_size first, std::optional<std::uint64_t> seed = std::nullopt)
+      : steered_cluster{first.nodes, first.copies, seed}, size{first} {
+    for (int i = 0; i < 60; ++i)
+      load.write();
+    watch();
+  }
+
+  static std::string name_of(int node) { return "s" + std::to_string(node); }
+
+  /// Its machine is off: nobody even connects.
+  void switch_off(int node) {
+    kill(name_of(node));
+    off.insert(node);
+    isolate_those_off();
+  }
+  void switch_on(int node) {
+    off.erase(node);
+    isolate_those_off();
+    start(name_of(node));
+  }
+  /// The old nodes are restarted one after the other, then the new ones start, and the user last.
+  void roll_out(store_size next, std::chrono::milliseconds between) {
+    const auto before = std::exchange(size, next);
+    write_cluster_file(size.nodes, size.copies);
+    for (int node = size.nodes + 1; node <= before.nodes; ++node)
+      if (!off.contains(node))
+        switch_off(node);
+    for (int node = 1; node <= size.nodes; ++node) {
+      if (node > before.nodes && hosts.contains(name_of(node)))
+        hosts.at(name_of(node)).disks.wipe();
+      if (node <= before.nodes && off.contains(node))
+        continue;
+      if (node <= before.nodes)
+        kill(name_of(node));
+      switch_on(node);
+      sim.advance(between);
+    }
+    client = add_client(edge);
+    user = add_user("user");
+    watch();
+  }
+  /// Asks the first node that is on.
+  [[nodiscard]] bool drain(int node, bool undo = false) {
+    int asked = 1;
+    while (off.contains(asked))
+      ++asked;
+    return steer(name_of(asked), messages::drain_request{name_of(node), undo}).what == messages::steered::kind::done;
+  }
+  /// All moves end, each slot has its copies and takes writes, no row is lost, and the watcher has them all.
+  void check_settles() {
+    sim.advance(10s);
+    await_settled([&] { load.write(); }, 120s);
+    for (const auto& [slot, value] : registers->current) {
+      INFO("slot " << slot);
+      REQUIRE(value.view.members.size() == size.copies);
+    }
+    const auto unknown = load.unknown;
+    for (int i = 0; i < 60; ++i)
+      load.write();
+    CHECK(load.unknown == unknown);
+    load.check();
+    sim.advance(5s);
+    for (const auto& [key, value] : load.told)
+      REQUIRE(copy_->rows[key] == value);
+  }
+
+  store_size size;
+  std::set<int> off;
+  writer load{*this};
+
+private:
+  void watch() {
+    copy_ = std::make_shared<store::contract_copy>();
+    (void)user->watch(store::table::paths, "", [copy = copy_](const store::watch_event& event) { copy->apply(event); });
+  }
+  void isolate_those_off() {
+    std::vector<std::vector<std::string>> groups{{"e1"}};
+    for (int node = 1; node <= most_nodes; ++node)
+      (off.contains(node) ? groups.emplace_back() : groups.front()).push_back(name_of(node));
+    sim.network().partition(groups);
+  }
+
+  std::shared_ptr<store::contract_copy> copy_;
+};
+
+/// What befalls a store in one seed: each step as soon as it may come, mostly amid the moves of the one before.
+class operator_story {
+public:
+  explicit operator_story(unsigned seed) : random_{seed}, cluster_{first_size(), seed} {
+    tell("{} copies on {} nodes", cluster_.size.copies, cluster_.size.nodes);
+  }
+
+  void play(int steps) {
+    static constexpr std::array all{&operator_story::grow,      &operator_story::change_copies, &operator_story::drain,
+                                    &operator_story::rebalance, &operator_story::take_away,     &operator_story::lose,
+                                    &operator_story::shrink};
+    for (; steps > 0; --steps) {
+      (this->*all.at(random_() % all.size()))();
+      for (int i = up_to(20); i > 0; --i) {
+        cluster_.load.write();
+        cluster_.sim.advance(100ms);
+      }
+    }
+    cluster_.check_settles();
+  }
+
+private:
+  int up_to(int most) { return 1 + static_cast<int>(random_() % static_cast<unsigned>(most)); }
+  std::chrono::milliseconds a_while() { return std::chrono::milliseconds{up_to(3000)}; }
+  std::size_t copies_on(int nodes) { return static_cast<std::size_t>(up_to(std::min(nodes, 4))); }
+  store_size first_size() {
+    const auto nodes = up_to(5);
+    return {nodes, copies_on(nodes)};
+  }
+  [[nodiscard]] int usable() const { return cluster_.size.nodes - static_cast<int>(drained_.size()); }
+  [[nodiscard]] bool can_spare_one() const { return usable() > static_cast<int>(cluster_.size.copies); }
+  template <class... Values>
+  void tell(fmt::format_string<Values...> what, Values&&... values) {
+    told_.emplace_back(Catch::MessageBuilder{"story", CATCH_INTERNAL_LINEINFO, Catch::ResultWas::Info}
+                       << fmt::format(what, std::forward<Values>(values)...));
+  }
+  void mark(int node, bool is_drained) {
+    tell("s{} is drained{}", node, is_drained ? "" : " no more");
+    REQUIRE(cluster_.drain(node, !is_drained));
+    if (is_drained)
+      drained_.insert(node);
+    else
+      drained_.erase(node);
+  }
+
+  void grow() {
+    const auto nodes = std::min(cluster_.size.nodes + up_to(2), most_nodes);
+    tell("{} nodes", nodes);
+    cluster_.roll_out({nodes, cluster_.size.copies}, a_while());
+  }
+  void change_copies() {
+    const auto copies = copies_on(usable());
+    tell("{} copies", copies);
+    cluster_.roll_out({cluster_.size.nodes, copies}, a_while());
+  }
+  void drain() {
+    const auto node = up_to(cluster_.size.nodes);
+    cluster_.sim.advance(5s); // until the placement's own slot is served
+    if (drained_.contains(node) || can_spare_one())
+      mark(node, !drained_.contains(node));
+  }
+  void rebalance() {
+    tell("rebalance");
+    (void)cluster_.steer("s1", messages::rebalance_request{});
+  }
+  void take_away() {
+    const auto node = up_to(cluster_.size.nodes);
+    const auto away = a_while() * (up_to(5) == 1 ? 30 : 3);
+    tell("s{} is away for {} ms", node, away.count());
+    cluster_.switch_off(node);
+    cluster_.sim.advance(away);
+    cluster_.switch_on(node);
+  }
+  /// While another one is being drained. It is given up, and comes back empty when the store has got over it.
+  void lose() {
+    const auto node = up_to(cluster_.size.nodes), other = up_to(cluster_.size.nodes);
+    if (cluster_.size.copies < 2 || !can_spare_one() || drained_.contains(node) || drained_.contains(other))
+      return;
+    cluster_.check_settles();
+    mark(other, true);
+    cluster_.sim.advance(a_while());
+    tell("s{} is lost", node);
+    cluster_.switch_off(node);
+    cluster_.hosts.at(resized_cluster::name_of(node)).disks.wipe();
+    cluster_.sim.advance(10s);
+    if (!can_spare_one())
+      mark(other, false);
+    mark(node, true);
+    cluster_.check_settles();
+    cluster_.switch_on(node);
+  }
+  void shrink() {
+    const auto last = cluster_.size.nodes;
+    if (!drained_.contains(last))
+      return;
+    cluster_.check_settles();
+    tell("s{} leaves the file", last);
+    cluster_.roll_out({last - 1, cluster_.size.copies}, a_while());
+    cluster_.sim.advance(5s);
+    mark(last, false);
+  }
+
+  std::mt19937 random_;
+  resized_cluster cluster_;
+  std::set<int> drained_;
+  /// Shown with whatever fails.
+  std::deque<Catch::ScopedMessage> told_;
+};
+
+} // namespace
+
+TEST_CASE("a store comes to the nodes and copies of a new cluster file") {
+  const auto [from, to] = GENERATE(values<std::pair<store_size, store_size>>({{{1, 1}, {3, 3}},
+                                                                              {{1, 1}, {2, 2}},
+                                                                              {{3, 1}, {6, 1}},
+                                                                              {{2, 2}, {3, 3}},
+                                                                              {{3, 1}, {3, 3}},
+                                                                              {{3, 3}, {3, 1}},
+                                                                              {{3, 3}, {3, 2}},
+                                                                              {{3, 3}, {7, 5}},
+                                                                              {{5, 5}, {5, 3}}}));
+  const auto between = GENERATE(0s, 5s);
+  INFO(from.copies << " copies on " << from.nodes << " nodes become " << to.copies << " on " << to.nodes << ", "
+                   << between.count() << " s between restarts");
+  resized_cluster cluster{from};
+  cluster.roll_out(to, between);
+  cluster.check_settles();
+  CHECK(std::ssize(cluster.copies()) == to.nodes);
+}
+
+TEST_CASE("a store of one node takes writes all the while it grows to three") {
+  resized_cluster cluster{{1, 1}};
+  cluster.roll_out({3, 3}, 1s);
+  REQUIRE(cluster.copies()["s3"] < cluster.ring->slot_count() / 2);
+  cluster.await_settled([&] { cluster.load.write(); });
+  CHECK(cluster.load.unknown == 0);
+  // From then on one disk is not enough.
+  cluster.switch_off(2);
+  cluster.switch_off(3);
+  cluster.sim.advance(10s);
+  CHECK_FALSE(cluster.op(store::put_op{store::table::paths, "alone", ""}));
+}
+
+TEST_CASE("nodes that are lost for good can be drained as long as each slot has one copy left") {
+  const auto [of, lost] = GENERATE(values<std::pair<store_size, std::set<int>>>(
+      {{{3, 2}, {1}}, {{3, 2}, {2}}, {{3, 2}, {3}}, {{5, 3}, {1, 2}}, {{5, 3}, {3, 4}}, {{5, 3}, {1, 5}}}));
+  INFO(of.copies << " copies on " << of.nodes << " nodes, lost: " << Catch::Detail::stringify(lost));
+  resized_cluster cluster{of};
+  for (const auto node : lost)
+    cluster.switch_off(node);
+  cluster.sim.advance(10s);
+  for (const auto node : lost)
+    REQUIRE(cluster.drain(node));
+  cluster.check_settles();
+}
+
+TEST_CASE("a slot with too few members takes the placement, and nothing that is asked for together with it") {
+  resized_cluster cluster{{2, 2}};
+  const std::string row{store::placement_key};
+  const auto slot_of = [&](store::table in, const std::string& key) {
+    return store::slot_of(in, key, cluster.ring->slot_count());
+  };
+  std::string beside = "k";
+  while (slot_of(store::table::user, beside) != slot_of(store::table::placement, row))
+    beside += "k";
+  cluster.switch_off(2);
+  cluster.sim.advance(10s);
+  const auto placement = cluster.value(store::table::placement, row);
+  std::map<store::table, bool> is_taken;
+  for (const auto& put :
+       {store::put_op{store::table::user, beside, "refused"}, store::put_op{store::table::placement, row, placement}})
+    cluster.user->execute({put},
+                          [&is_taken, in = put.table](const auto& results) { is_taken[in] = results.has_value(); });
+  cluster.sim.advance(cluster.deadline + 1s);
+  CHECK(is_taken == std::map<store::table, bool>{{store::table::user, false}, {store::table::placement, true}});
+  CHECK(cluster.value(store::table::user, beside).empty());
+}
+
+TEST_CASE("a watch finds a slot again when the only node that it knew for it is gone") {
+  resized_cluster cluster{{2, 1}};
+  store::contract_copy copy;
+  (void)cluster.user->watch(store::table::user, "", [&copy](const store::watch_event& event) { copy.apply(event); });
+  cluster.sim.advance(2s);
+  const auto key = cluster.key_at("s2", store::table::user);
+  cluster.sim.network().partition({{"e1"}, {"s1", "s2"}});
+  REQUIRE(cluster.drain(2));
+  cluster.await_settled();
+  cluster.switch_off(2);
+  // The watcher's node asks for nothing else.
+  caf::anon_send(cluster.hosts.at("s1").client, messages::execute{{store::put_op{store::table::user, key, "new"}}, 2s});
+  cluster.sim.advance(20s);
+  CHECK(copy.rows == decltype(copy.rows){{key, "new"}});
+  CHECK(copy.last_mark() == store::watch_event::kind::live);
+}
+
+TEST_CASE("a new node gets its share though it has had nothing to say to the one that plans") {
+  resized_cluster cluster{{3, 1}};
+  REQUIRE(cluster.drain(1));
+  cluster.await_settled();
+  cluster.write_cluster_file(4, 1);
+  for (const auto* name : {"s1", "s2", "s3"}) {
+    cluster.kill(name);
+    cluster.start(name);
+  }
+  cluster.sim.advance(90s); // nobody dials a node any more that has been away for so long
+  cluster.start("s4");
+  cluster.sim.advance(10s);
+  CHECK(cluster.copies()["s4"] > 0);
+}
+
+TEST_CASE("whatever an operator does, and however little they wait, the store settles and has lost nothing") {
+  const auto* given = std::getenv("GLOCAL_SEED");
+  const auto seed = given != nullptr ? std::strtoul(given, nullptr, 10) : GENERATE(range(1UL, stories + 1));
+  INFO("replay: GLOCAL_SEED=" << seed << " actors_store_test \"whatever an operator does*\"");
+  operator_story{static_cast<unsigned>(seed)}.play(8);
+}
