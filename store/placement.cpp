@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cmath>
 #include <map>
-#include <ranges>
 #include <span>
 #include <type_traits>
 #include <utility>
@@ -53,7 +52,7 @@ public:
     }
     enough_domains_ = usable_domains.size() >= copies_;
     slots_.resize(now.slots.size());
-    for (slot_id slot = 0; slot < slots_.size(); ++slot) {
+    for (slot_id slot = 0; slot < ring_.slot_count(); ++slot) {
       fixed_.push_back(now.move_of(slot) != nullptr);
       number_list holders;
       for (const auto& name : now.slots[slot]) {
@@ -70,7 +69,7 @@ public:
   void replace_lost() {
     const auto mean = static_cast<double>(slots_.size() * copies_) / static_cast<double>(usable_.size());
     const auto room = static_cast<std::size_t>(std::ceil(hash_ring::load_bound * mean));
-    for (slot_id slot = 0; slot < slots_.size(); ++slot) {
+    for (slot_id slot = 0; slot < ring_.slot_count(); ++slot) {
       if (fixed_[slot])
         continue;
       auto next = slots_[slot];
@@ -95,7 +94,7 @@ public:
   /// Shares of copies differ by one at most, where failure domains allow it. False: they do already.
   bool even_copies() {
     ranks_.resize(ring_.nodes().size() * slots_.size());
-    for (slot_id slot = 0; slot < slots_.size(); ++slot)
+    for (slot_id slot = 0; slot < ring_.slot_count(); ++slot)
       for (number rank = 0; const auto node : ring_.order(slot))
         ranks_[node * slots_.size() + slot] = rank++;
     return even(slots_.size() * copies_, &holder::copies, &balance::hand_copy);
@@ -190,8 +189,9 @@ private:
     const auto step = [&] {
       auto order = usable_;
       std::ranges::stable_sort(order, {}, load);
+      const number_list fullest(order.rbegin(), order.rend());
       for (const auto to : order)
-        for (const auto from : order | std::views::reverse) {
+        for (const auto from : fullest) {
           if ((load(from) <= most && load(to) >= least) || load(from) < load(to) + 2)
             break;
           if ((this->*hand)(from, to))
@@ -255,6 +255,20 @@ bool may_begin(const copy_list& from, const copy_list& to, const std::optional<s
   return std::ranges::all_of(to, [&](const auto& node) {
     return sight.alive.contains(node) && (!contains(from, node) || has_node(*view, node));
   });
+}
+
+/// So many nodes: the members, primary first, and where they are too few the first of `others`.
+copy_list holders_of(const slot_view& view, std::initializer_list<copy_list> others, std::size_t count) {
+  copy_list out{view.primary.node};
+  const auto add = [&](const node_name& node) {
+    if (out.size() < count && !contains(out, node))
+      out.push_back(node);
+  };
+  for (const auto& who : view.members)
+    add(who.node);
+  for (const auto& list : others)
+    std::ranges::for_each(list, add);
+  return out;
 }
 
 /// A node that has nothing has just joined.
@@ -346,13 +360,17 @@ std::optional<placement> next_placement(const placement& now, const cluster_sigh
     return next.is_drained(node) ||
            std::ranges::find(sight.ring.nodes(), node, &ring_node::name) == sight.ring.nodes().end();
   };
-  // One that waits for a node which has been given up would wait for ever: the slot is planned anew. No copy is lost
-  // by that, as none goes before all that should hold the slot do.
-  std::erase_if(next.moves, [&](const auto& move) {
-    const auto& view = sight.views[move.slot];
-    return view && std::ranges::any_of(next.slots[move.slot],
-                                       [&](const auto& node) { return must_leave(node) && !has_node(*view, node); });
-  });
+  // One that waits for a node which has been given up would wait for ever: the slot is planned anew, from where it is.
+  for (auto move = next.moves.begin(); move != next.moves.end();) {
+    auto& to = next.slots[move->slot];
+    const auto& view = sight.views[move->slot];
+    copy_list lost;
+    std::ranges::copy_if(to, std::back_inserter(lost),
+                         [&](const auto& node) { return view && must_leave(node) && !has_node(*view, node); });
+    if (!lost.empty())
+      to = holders_of(*view, {lost, move->from, to}, to.size());
+    move = lost.empty() ? std::next(move) : next.moves.erase(move);
+  }
 
   next.evening |= has_newcomer(next, sight);
   const auto wish = wished_slots(next, sight);

@@ -109,14 +109,14 @@ etcd_register::~etcd_register() {
 }
 
 void etcd_register::get(slot_id slot, read_callback done) {
-  shared_->reads.waiting.push_back({{etcd::key_of(shared_->cluster, slot)}, std::move(done)});
+  shared_->reads.waiting.emplace_back(etcd::read_call{etcd::key_of(shared_->cluster, slot)}, std::move(done));
   shared_->send(shared_->reads);
 }
 
 void etcd_register::compare_and_set(slot_id slot, std::uint64_t expected, slot_view wanted, set_callback done) {
   auto value = etcd::encode_view(wanted, std::to_string(shared_->names()));
-  shared_->sets.waiting.push_back(
-      {{etcd::key_of(shared_->cluster, slot), expected, std::move(value)}, std::move(done)});
+  shared_->sets.waiting.emplace_back(etcd::set_call{etcd::key_of(shared_->cluster, slot), expected, std::move(value)},
+                                     std::move(done));
   shared_->send(shared_->sets);
 }
 
