@@ -178,7 +178,7 @@ enum class poll_mode : std::uint8_t { adaptive, busy };
 
 /// Where it is written who is a slot's primary and who its members are.
 enum class store_register : std::uint8_t {
-  /// At the first store node.
+  /// At one of the store nodes.
   embedded,
   /// In an etcd that `glocal up` starts: see etcd_hosts().
   etcd_local,

@@ -116,3 +116,28 @@ struct RegisterReply {
   version @1 :UInt64;
   view    @2 :View;
 }
+
+# Which register of the cluster's life holds (store/register_generation.hpp). Each store node keeps it on its disk, too.
+struct Generation {
+  number  @0 :UInt32;
+  host    @1 :Data;
+  givenUp @2 :Data;
+}
+
+# A store node asks all others for their generation, and for what they have of some slots.
+struct RollCall {
+  generation @0 :Generation;    # null: it has none yet
+  slots      @1 :List(UInt16);
+}
+
+struct RollAnswer {
+  generation @0 :Generation;
+  copies     @1 :List(Copy);    # null: it has not entered that generation yet
+}
+
+struct Copy {
+  slot        @0 :UInt16;
+  incarnation @1 :UInt64;
+  epoch       @2 :UInt64;       # of the end of its log
+  index       @3 :UInt64;
+}

@@ -36,6 +36,8 @@ enum class frame_kind : std::uint16_t {
   confirm_round = 0x010f,
   watch_hold = 0x0110,
   watch_taken = 0x0111,
+  roll_call = 0x0112,
+  roll_answer = 0x0113,
 };
 
 using batch_reply = expected<std::vector<op_result>, store_error>;

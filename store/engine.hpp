@@ -5,6 +5,7 @@
 // thread (engine_actor owns it); what rows() gives is for all threads. Implementations: memory_engine (tests),
 // rocksdb_engine.
 
+#include "base/bytes.hpp"
 #include "base/expected.hpp"
 #include "store/log_position.hpp"
 #include "store/shared_entry.hpp"
@@ -161,6 +162,10 @@ public:
   /// Whether a log was ever begun beside this engine. Once it was, a disk without one has lost it.
   [[nodiscard]] virtual expected<bool, engine_failure> has_log() = 0;
   [[nodiscard]] virtual expected<void, engine_failure> note_log() = 0;
+  /// What was noted last of the register (an encoded register_generation), and survives a loss of power; empty:
+  /// nothing.
+  [[nodiscard]] virtual expected<bytes, engine_failure> generation() = 0;
+  [[nodiscard]] virtual expected<void, engine_failure> note_generation(byte_view encoded) = 0;
   /// The state of `slot` with all rows cold; an empty image when it never held anything. Cost: O(its leases).
   [[nodiscard]] virtual expected<slot_image, engine_failure> load_cold(slot_id slot) = 0;
   /// The same with the tables that fit `room` bytes of memory, the smallest first; these are taken off it.

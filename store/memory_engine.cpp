@@ -140,6 +140,13 @@ expected<std::uint64_t, engine_failure> memory_engine::end_life(slot_id slot) {
   return ++disk_->lives[slot];
 }
 
+expected<void, engine_failure> memory_engine::note_generation(byte_view encoded) {
+  if (disk_->broken)
+    return unexpected{engine_failure{"the disk is broken"}};
+  disk_->generation.assign(encoded.begin(), encoded.end());
+  return {};
+}
+
 std::shared_ptr<const stored_rows> memory_engine::rows(slot_id slot) {
   return std::make_shared<memory_rows>(disk_, disk_->place_of(slot));
 }

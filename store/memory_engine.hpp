@@ -29,6 +29,7 @@ struct memory_disk {
   std::uint64_t incarnation = 1;
   bool has_log = false;
   std::map<slot_id, std::uint64_t> lives{};
+  bytes generation{};
   /// Slots whose state is at their other place.
   std::set<slot_id> moved{};
   /// Set to make reads of rows fail.
@@ -65,6 +66,8 @@ public:
     disk_->has_log = true;
     return {};
   }
+  [[nodiscard]] expected<bytes, engine_failure> generation() override { return disk_->generation; }
+  [[nodiscard]] expected<void, engine_failure> note_generation(byte_view encoded) override;
   using engine::apply;
   [[nodiscard]] expected<slot_image, engine_failure> load_cold(slot_id slot) override;
   [[nodiscard]] std::shared_ptr<const stored_rows> rows(slot_id slot) override;

@@ -303,18 +303,9 @@ const slot_move* placement::move_of(slot_id slot) const {
 placement first_placement(const cluster_sight& sight) {
   placement out;
   for (slot_id slot = 0; slot < sight.ring.slot_count(); ++slot) {
-    const auto wish = *sight.ring.owners(slot, sight.ring.nodes().size());
-    copy_list copies;
-    if (const auto& view = sight.views[slot]; view && !view->members.empty()) {
-      copies.push_back(view->primary.node);
-      for (const auto& who : view->members)
-        if (who != view->primary && copies.size() < sight.copies())
-          copies.push_back(who.node);
-    }
-    for (const auto& node : wish)
-      if (copies.size() < sight.copies() && !contains(copies, node))
-        copies.push_back(node);
-    out.slots.push_back(std::move(copies));
+    const auto wish = *sight.ring.owners(slot, sight.copies());
+    const auto& view = sight.views[slot];
+    out.slots.push_back(view && !view->members.empty() ? holders_of(*view, {wish}, sight.copies()) : wish);
   }
   return out;
 }

@@ -240,6 +240,19 @@ void replica::on(register_changed_event& event) {
     learn(event.value);
 }
 
+void replica::on(register_replaced_event&) {
+  if (role_ == replica_role::failed)
+    return;
+  step_down();
+  role_ = replica_role::waiting;
+  view_.reset();
+  is_member_ = false;
+  leader_.reset();
+  change_.reset();
+  incoming_.reset();
+  asked_to_take_over_.reset();
+}
+
 void replica::on(register_set_event& event) {
   setting_ = false;
   auto& outcome = event.outcome;

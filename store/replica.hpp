@@ -31,7 +31,7 @@
 namespace glocal::store {
 
 enum class replica_role : std::uint8_t {
-  waiting,  ///< has not read the register since it started: says nothing to anybody
+  waiting,  ///< has not read the register since it started, or since that was replaced: says nothing to anybody
   follower, ///< backup or learner
   primary,
   failed, ///< its disk refused a write; only a restart helps
@@ -193,6 +193,7 @@ private:
   void on(register_read_event& event);
   void on(register_set_event& event);
   void on(register_changed_event& event);
+  void on(register_replaced_event&);
   void on(placement_event& event);
   void on(spare_time_event&);
   void on(replica_message& message);

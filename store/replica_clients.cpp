@@ -1,9 +1,11 @@
 // What clients ask of a replica, and the state machine that committed entries drive.
 
+#include "store/register_generation.hpp"
 #include "store/replica.hpp"
 #include "store/rules.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <stdexcept>
 #include <utility>
 
@@ -206,6 +208,10 @@ void replica::apply_committed() {
     if (sent_for == applied_.index)
       sent_for = send_for_rows();
     const auto& entry = **log_.find(applied_.index + 1);
+    if (const auto next = generation_of(entry.at.epoch); next != generation_of(applied_.epoch)) {
+      table_.skip_to(revision_floor(next));
+      std::ranges::move(watches_.reset(table_), std::back_inserter(out_));
+    }
     applied_ = entry.at;
     work.records.clear();
     work.leases.clear();

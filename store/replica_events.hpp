@@ -108,6 +108,9 @@ struct register_set_event {
 struct register_changed_event {
   register_value value;
 };
+/// Another generation of the register holds from now on (register_generation.hpp). The replica waits as after a start,
+/// and its log stays as it is, until a read tells it a view.
+struct register_replaced_event {};
 /// Who should hold the slot, primary first (placement.hpp); changes when nodes join, leave or drain.
 struct placement_event {
   std::vector<node_name> desired;
@@ -121,10 +124,11 @@ struct placement_event {
 };
 /// Nobody waits for the processor now: time for what the replica has put off (replica::has_put_off).
 struct spare_time_event {};
-using replica_event = std::variant<batch_event, scan_event, subscribe_event, unsubscribe_event, renew_leases_event,
-                                   revoke_lease_event, tick_event, written_event, staged_event, part_read_event,
-                                   flushed_event, disk_failed_event, register_read_event, register_set_event,
-                                   register_changed_event, placement_event, spare_time_event, replica_message>;
+using replica_event =
+    std::variant<batch_event, scan_event, subscribe_event, unsubscribe_event, renew_leases_event, revoke_lease_event,
+                 tick_event, written_event, staged_event, part_read_event, flushed_event, disk_failed_event,
+                 register_read_event, register_set_event, register_changed_event, register_replaced_event,
+                 placement_event, spare_time_event, replica_message>;
 
 /// Cut the slot's log after `truncate_after` if given, then append `entries`. Answer written_event when it is durable.
 /// Writes of one slot happen in their order.

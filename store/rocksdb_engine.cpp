@@ -44,6 +44,8 @@ const std::string format_key = "\xff"
                                "format";
 const std::string log_key = "\xff"
                             "log";
+const std::string generation_key = "\xff"
+                                   "generation";
 const std::string life_prefix = "\xff"
                                 "life";
 const std::string moved_prefix = "\xff"
@@ -252,6 +254,21 @@ public:
 
   expected<void, engine_failure> note_log() override {
     if (const auto status = db_->Put(with_log(true), log_key, ""); !status.ok())
+      return unexpected{failure("can't write", status)};
+    return {};
+  }
+
+  expected<bytes, engine_failure> generation() override {
+    std::string found;
+    if (const auto status = db_->Get({}, generation_key, &found); !status.ok() && !status.IsNotFound())
+      return unexpected{failure("can't read", status)};
+    const auto encoded = std::as_bytes(std::span{found});
+    return bytes{encoded.begin(), encoded.end()};
+  }
+
+  expected<void, engine_failure> note_generation(byte_view encoded) override {
+    const rocksdb::Slice value{reinterpret_cast<const char*>(encoded.data()), encoded.size()};
+    if (const auto status = db_->Put(with_log(true), generation_key, value); !status.ok())
       return unexpected{failure("can't write", status)};
     return {};
   }

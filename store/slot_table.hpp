@@ -157,6 +157,8 @@ public:
   [[nodiscard]] const std::map<lease_id, held_lease>& leases() const noexcept { return leases_; }
   [[nodiscard]] const held_lease* find_lease(lease_id id) const;
   [[nodiscard]] revision index() const noexcept { return index_; }
+  /// No later change gets a revision up to `last`.
+  void skip_to(revision last) noexcept { index_ = index_ < last ? last : index_; }
   [[nodiscard]] std::size_t entry_count() const noexcept;
   /// Those that have more than `rows`.
   [[nodiscard]] table_set tables_beyond(std::size_t rows) const noexcept;

@@ -68,9 +68,9 @@ struct store_steer_options {
   store_options how;
   /// Returns when every slot is where it should be.
   bool wait = false;
-  /// Of drain: which node; the mark is taken off.
+  /// Of drain: which node; the mark is taken off; it gives up the embedded register alone.
   std::string drained;
-  bool undo = false;
+  bool undo = false, register_only = false;
   /// Of rebalance: says what would move, and moves nothing.
   bool dry_run = false;
 };

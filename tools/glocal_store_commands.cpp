@@ -135,18 +135,21 @@ void add_steering(CLI::App& store, const std::shared_ptr<parsed_options>& all, i
     if (options.wait && sub->get_option("--timeout")->count() == 0)
       options.how.timeout_s = 3600;
   };
-  auto* sub =
-      command(store, "drain", "Have a store node give all its slots to the others",
-              "  glocal store drain store2 --wait      # then it can be stopped, and leave the cluster file\n"
-              "  glocal store drain store2 --undo      # it gets its share again\n\n"
-              "Slots move while they are used, two at a time of a node, and each keeps its copies all the while. "
-              "A node\nthat is dead can be drained, too: its copies are made anew from the others. The mark is "
-              "kept in the store.\n\n"
-              "Exit codes: 0 done (without --wait: decided), 1 too few nodes would be left, 5 no answer, or not "
-              "done in\ntime, 6 no such store node, 130 interrupted; the moves go on.");
+  auto* sub = command(
+      store, "drain", "Have a store node give all its slots to the others",
+      "  glocal store drain store2 --wait      # then it can be stopped, and leave the cluster file\n"
+      "  glocal store drain store2 --undo      # it gets its share again\n"
+      "  glocal store drain store1 --register-only    # it is dead, and had the embedded register\n\n"
+      "Slots move while they are used, two at a time of a node, and each keeps its copies all the while. "
+      "A node\nthat is dead can be drained, too: its copies are made anew from the others. The mark is "
+      "kept in the store.\nAn embedded register leaves the node first, which takes all other store nodes and stops "
+      "all slots for\nabout a second.\n\n"
+      "Exit codes: 0 done (without --wait: decided), 1 too few nodes would be left, 5 no answer, or not "
+      "done in\ntime, 6 no such store node, 130 interrupted; the moves go on.");
   add(sub, all->drain);
   sub->add_option("NODE", all->drain.drained, "a store node of the cluster file")->required();
-  sub->add_flag("--undo", all->drain.undo, "take the mark off");
+  auto* undo = sub->add_flag("--undo", all->drain.undo, "take the mark off");
+  sub->add_flag("--register-only", all->drain.register_only, "only the embedded register leaves it")->excludes(undo);
   sub->callback([all, &result, sub, patience] {
     patience(sub, all->drain);
     result = store_drain(all->drain);

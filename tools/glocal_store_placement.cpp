@@ -111,6 +111,9 @@ int steer(const store_steer_options& options, const std::string& target, const j
 } // namespace
 
 int store_drain(const store_steer_options& options) {
+  if (options.register_only)
+    return steer(options, "/api/v1/store/drain", {{"node", options.drained}, {"register_only", true}},
+                 "it does not have the register; 'glocal status' shows who has");
   return steer(options, "/api/v1/store/drain", {{"node", options.drained}, {"undo", options.undo}},
                options.undo ? "nothing has to move" : "it holds nothing");
 }

@@ -109,7 +109,8 @@ bool store_health::is_available() const {
 bool store_health::is_whole() const {
   if (!etcd.empty())
     return std::ranges::all_of(nodes, &node_health::reaches_etcd);
-  return is_available() && short_of_copies == 0 && std::ranges::all_of(nodes, &node_health::reachable);
+  return is_available() && short_of_copies == 0 && register_fault.empty() &&
+         std::ranges::all_of(nodes, &node_health::reachable);
 }
 
 std::string store_health::headline() const {
@@ -156,8 +157,9 @@ std::string store_health::headline() const {
            " two copies in one failure domain";
   if (to_move > 0)
     out += "; " + std::to_string(to_move) + (to_move == 1 ? " slot has" : " slots have") + " to move";
-  if (!placement_fault.empty())
-    out += "; " + placement_fault;
+  for (const auto* fault : {&placement_fault, &register_fault})
+    if (!fault->empty())
+      out += "; " + *fault;
   return out;
 }
 
@@ -198,6 +200,8 @@ store_health join_reports(const std::map<std::string, json>& reports) {
       if (auto fault = text(placement, "fault"); !fault.empty())
         out.placement_fault = std::move(fault);
     }
+    if (auto fault = text(report, "register_fault"); !fault.empty())
+      out.register_fault = std::move(fault);
     node.reaches_etcd = text(report, "answers") == "true";
     if (out.etcd.empty())
       out.etcd = text(report, "etcd");

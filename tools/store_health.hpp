@@ -60,6 +60,8 @@ struct store_health {
   /// Until shares are even; why no slot moves at all.
   bool evening = false;
   std::string placement_fault;
+  /// What keeps the register from saying who holds slots.
+  std::string register_fault;
 
   [[nodiscard]] bool is_available() const;
   [[nodiscard]] bool is_whole() const;

@@ -48,6 +48,8 @@ TEST_CASE("what is wrong is said in the first line") {
   const auto both = report({row(0, 3, true, {"a", "b"}), row(1, 2, true, {"a", "b"})});
   auto raised = both;
   raised["copies"] = 3U;
+  auto waiting = both;
+  waiting["register_fault"] = "it waits for c";
   const std::vector<line> lines{
       {"more copies are asked for than are placed yet",
        {{"a", raised}, {"b", both}},
@@ -70,6 +72,9 @@ TEST_CASE("what is wrong is said in the first line") {
            return out;
          }()}},
        "healthy: 2 slots, each with 2 copies, on 2 nodes; b: disk failed: EIO"},
+      {"the register",
+       {{"a", both}, {"b", waiting}},
+       "degraded: 2 slots, each with 2 copies, on 2 nodes; it waits for c"},
       {"nobody answers", {{"a", nullptr}, {"b", nullptr}}, "unknown: no store node answers"},
   };
   for (const auto& each : lines) {

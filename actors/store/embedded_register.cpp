@@ -5,8 +5,6 @@
 #include "base/log.hpp"
 #include "store/replica_codec.hpp"
 
-#include <caf/sec.hpp>
-
 #include <utility>
 
 namespace glocal::actors {
@@ -30,8 +28,8 @@ store::slot_write write_of(store::slot_id slot, const store::register_value& val
 
 class remote_register final : public store::config_register {
 public:
-  remote_register(caf::event_based_actor& owner, runtime::transport via, runtime::address server)
-      : owner_{owner}, via_{std::move(via)}, server_{std::move(server)} {}
+  remote_register(caf::event_based_actor& owner, runtime::transport via, std::function<store::node_name()> host)
+      : owner_{owner}, via_{std::move(via)}, host_{std::move(host)} {}
 
   void get(store::slot_id slot, read_callback done) override {
     ask({slot, 0, std::nullopt}, [done = std::move(done)](const store::set_outcome& outcome) {
@@ -48,7 +46,8 @@ public:
 private:
   void ask(const store::register_request& what, set_callback done) {
     const auto answered = std::make_shared<set_callback>(std::move(done));
-    runtime::request(&owner_, via_, server_, frame(frame_kind::register_request, what), answer_time)
+    runtime::request(&owner_, via_, {host_(), std::string{register_server_name}},
+                     frame(frame_kind::register_request, what), answer_time)
         .then(
             [answered](const runtime::wire_message& reply) {
               const auto outcome = store::decode_register_reply(reply.view());
@@ -59,35 +58,37 @@ private:
 
   caf::event_based_actor& owner_;
   runtime::transport via_;
-  runtime::address server_;
+  std::function<store::node_name()> host_;
 };
 
 } // namespace
 
 embedded_register_server::embedded_register_server(caf::actor_config& config, runtime::transport transport,
-                                                   std::shared_ptr<store::engine> engine, store::slot_id slot_count)
+                                                   engine_opener open, store::slot_id slot_count)
     : runtime::observed_actor{config, "embedded register", std::string{register_server_name}},
-      transport_{std::move(transport)}, engine_{std::move(engine)}, slot_count_{slot_count} {}
+      transport_{std::move(transport)}, open_{std::move(open)}, slot_count_{slot_count} {}
 
-caf::behavior embedded_register_server::make_behavior() {
-  const auto refuse = [this](const std::string& why) -> caf::behavior {
-    spdlog::critical("the embedded register can't start: {}", why);
-    quit(caf::make_error(caf::sec::runtime_error, why));
-    return {};
-  };
+expected<void, std::string> embedded_register_server::load() {
+  auto opened = open_();
+  if (!opened)
+    return unexpected{opened.error().message};
   for (store::slot_id slot = 0; slot < slot_count_; ++slot) {
-    const auto image = engine_->load(slot);
+    const auto image = (*opened)->load(slot);
     if (!image)
-      return refuse(image.error().message);
+      return unexpected{image.error().message};
     for (const auto& row : image->entries) {
       auto saved =
           store::decode_register_reply({reinterpret_cast<const std::byte*>(row.value().data()), row.value().size()});
-      // As if it was never set, the slot would begin anew beside the one there is.
       if (!saved)
-        return refuse("who holds slot " + std::to_string(slot) + " can't be read");
+        return unexpected{"who holds slot " + std::to_string(slot) + " can't be read"};
       values_[slot] = std::move(saved->now);
     }
   }
+  engine_ = std::move(*opened);
+  return {};
+}
+
+caf::behavior embedded_register_server::make_behavior() {
   return {
       [this](runtime::wire_request_atom, const std::string& from, const runtime::wire_message& message) {
         nodes_.insert(from);
@@ -106,6 +107,16 @@ caf::result<runtime::wire_message> embedded_register_server::answer(const runtim
   auto asked = store::decode_register_request(message.view());
   if (!asked || asked->slot >= slot_count_)
     return runtime::make_error(runtime::transport_errc::malformed);
+  if (!engine_ && broken_.empty())
+    if (const auto loaded = load(); !loaded) {
+      broken_ = loaded.error();
+      spdlog::critical("the embedded register can't be opened: {}. Drain this node; or stop it, remove the register's "
+                       "directory and start it, and the register is made anew",
+                       broken_);
+      note_error(broken_);
+    }
+  if (!engine_)
+    return runtime::make_error(runtime::transport_errc::refused, broken_);
   const auto changed = unsynced_.find(asked->slot);
   store::set_outcome outcome{store::set_outcome::kind::done,
                              changed != unsynced_.end() ? changed->second : values_[asked->slot]};
@@ -147,15 +158,20 @@ void embedded_register_server::sync() {
     promise.deliver(frame(frame_kind::register_reply, written ? outcome : store::set_outcome{}));
 }
 
+void embedded_register_server::on_exit() {
+  held_.clear();
+  engine_.reset(); // its successor opens the directory again
+}
+
 runtime::state_entries embedded_register_server::state_summary() const {
   return {{"slots", std::to_string(values_.size())},
           {"changes", std::to_string(changes_)},
           {"broken", broken_.empty() ? "false" : broken_}};
 }
 
-register_factory embedded_register(runtime::transport via, std::string server_node) {
-  return [via = std::move(via), server = runtime::address{std::move(server_node), std::string{register_server_name}}](
-             caf::event_based_actor& owner) { return std::make_unique<remote_register>(owner, via, server); };
+std::unique_ptr<store::config_register> embedded_register(caf::event_based_actor& owner, runtime::transport via,
+                                                          std::function<store::node_name()> host) {
+  return std::make_unique<remote_register>(owner, std::move(via), std::move(host));
 }
 
 } // namespace glocal::actors

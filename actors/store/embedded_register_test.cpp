@@ -1,4 +1,4 @@
-// The register on the first store node: what it said before a restart it says after it, or it says nothing.
+// The register on a store node: what it said before a restart it says after it, or it says nothing.
 
 #include "actors/store/embedded_register.hpp"
 #include "actors/store/frames.hpp"
@@ -24,7 +24,8 @@ struct register_fixture {
 
   void start() {
     const auto server = simulation.own(simulation.system().spawn<embedded_register_server>(
-        s1, std::make_shared<store::memory_engine>(disk), store::slot_id{4}));
+        s1, [this] { return std::unique_ptr<store::engine>{std::make_unique<store::memory_engine>(disk)}; },
+        store::slot_id{4}));
     s1.directory->add(std::string{register_server_name}, server);
     simulation.run();
   }

@@ -5,7 +5,7 @@
 // (engine_backlog::group_bytes), or for `flush_after`, and then written in one go: the engine sorts it once, and of a
 // row that changed often it writes the last. It takes its time for that (engine_pace.hpp). Then the shards are told,
 // whose log may go. Messages: engine_apply; and, each after engine_backlog::hurry, engine_stage, engine_install,
-// end_life and erase_slot.
+// end_life, erase_slot and enter_generation.
 
 #include "actors/store/engine_backlog.hpp"
 #include "actors/store/engine_pace.hpp"
@@ -42,6 +42,7 @@ private:
   void write_staged(store::slot_id slot);
   void install(const store_messages::engine_install& request);
   caf::result<std::uint64_t> end_life(store::slot_id slot);
+  caf::result<caf::ok_atom> note(const store::register_generation& generation);
   caf::result<store_messages::slot_erased> erase(store::slot_id slot);
   void forget(store::slot_id slot);
   void flush();

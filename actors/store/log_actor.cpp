@@ -101,6 +101,15 @@ caf::result<messages::loaded_slots> log_actor::load(const std::vector<store::slo
   if (!lives)
     return refuse(lives.error().message);
   out.lives = std::move(*lives);
+  const auto noted_generation = engine.generation();
+  if (!noted_generation)
+    return refuse(noted_generation.error().message);
+  if (!noted_generation->empty()) {
+    auto generation = store::decode_register_generation(*noted_generation);
+    if (!generation)
+      return refuse("which register this node had can't be read" + std::string{store::advice_to_wipe});
+    out.generation = std::move(*generation);
+  }
   store::slot_recovery recovery;
   // A log beside another life of the engine is another's.
   auto log = store::segment_log::open(std::move(*files), hash_text(std::to_string(out.incarnation)), storage_.log,

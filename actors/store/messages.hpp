@@ -6,6 +6,7 @@
 #include "store/codec.hpp"
 #include "store/engine.hpp"
 #include "store/placement.hpp"
+#include "store/register_generation.hpp"
 #include "store/replica_events.hpp"
 #include "store/types.hpp"
 
@@ -195,6 +196,8 @@ struct views_known {
 struct drain_request {
   store::node_name node;
   bool undo = false;
+  /// An embedded register leaves it, and its slots stay.
+  bool register_only = false;
 }; // → steered
 struct rebalance_request {
   /// Says what would move, and decides nothing.
@@ -220,6 +223,7 @@ struct loaded_slots {
   std::uint64_t incarnation = 0;
   /// By slot, where it is not 0: what engine::lives() says.
   std::map<store::slot_id, std::uint64_t> lives;
+  std::optional<store::register_generation> generation;
 };
 // A slot leaves a disk in this order, so that a loss of power between two steps leaves a replica that is whole, or one
 // that nobody takes for it.
@@ -312,6 +316,34 @@ struct register_changed {
   store::register_value value;
 };
 
+// Its generations (store/register_generation.hpp).
+
+/// Node to its register, once: what the disk has.
+struct generation_loaded {
+  std::optional<store::register_generation> generation;
+  bool has_copies = false;
+};
+/// Register to its node, and that to its engine and then its shards. An error where the disk has failed.
+struct enter_generation {
+  store::register_generation generation;
+  /// The disk has it already.
+  bool is_saved = false;
+}; // → fenced; of the engine caf::ok_atom
+/// All replicas wait for a view of the generation, and this is what their disk has.
+struct fenced {
+  std::vector<store::slot_copy> copies;
+};
+/// To the node, for its register: if that is embedded at `node`, it goes to another one that is not drained.
+struct vacate_register {
+  store::node_name node;
+  store::copy_list drained;
+}; // → vacated
+struct vacated {
+  bool has_moved = false;
+  /// For people: why it is still there.
+  std::string refusal{};
+};
+
 /// An actor's message to itself: do this later.
 struct run {
   std::function<void()> what;
@@ -367,4 +399,9 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::register_answer)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::register_set)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::register_outcome)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::register_changed)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::generation_loaded)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::enter_generation)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::fenced)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::vacate_register)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::vacated)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::run)

@@ -9,7 +9,7 @@ namespace glocal::actors {
 
 /// Entry point of a store node: takes all frames of store::frame_kind.
 inline constexpr std::string_view store_node_name = "store";
-/// The embedded configuration register, on the first of the store nodes.
+/// The embedded configuration register: one of the store nodes is asked.
 inline constexpr std::string_view register_server_name = "store/embedded-register";
 /// Of a store node: the decision where slots should be.
 inline constexpr std::string_view placement_name = "store/placement";

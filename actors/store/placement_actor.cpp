@@ -215,8 +215,34 @@ void placement_actor::propose(const store::placement& next, std::function<void(b
 
 // Operators.
 
+/// An embedded register leaves the node first: while it is at one that is dead, the mark may not be written.
 caf::response_promise placement_actor::drain(const messages::drain_request& asked) {
+  using kind = messages::steered::kind;
   auto promise = make_response_promise();
+  const auto node = transport_.directory->find(store_node_name);
+  const auto marked = store::with_drained(now_ ? *now_ : store::placement{}, sight({}), asked.node, true);
+  const bool is_unknown = !marked && marked.error() == store::drain_refusal::unknown_node;
+  if (asked.undo || !node || (!marked && !is_unknown && !asked.register_only)) {
+    mark(asked, promise);
+    return promise;
+  }
+  request(node, views_patience, messages::vacate_register{asked.node, now_ ? now_->drained : store::copy_list{}})
+      .then(
+          [this, asked, promise, is_unknown](const messages::vacated& answer) mutable {
+            if (!answer.refusal.empty())
+              promise.deliver(messages::steered{kind::unavailable, answer.refusal, {}});
+            else if (is_unknown ? answer.has_moved : asked.register_only) // who has left the cluster file needs no mark
+              promise.deliver(messages::steered{});
+            else
+              mark(asked, promise);
+          },
+          [promise](const caf::error&) mutable {
+            promise.deliver(messages::steered{kind::unavailable, "the node's store does not answer; try again", {}});
+          });
+  return promise;
+}
+
+void placement_actor::mark(const messages::drain_request& asked, caf::response_promise promise) {
   auto refuse = [promise](messages::steered::kind what, std::string why) mutable {
     promise.deliver(messages::steered{what, std::move(why), {}});
   };
@@ -253,7 +279,6 @@ caf::response_promise placement_actor::drain(const messages::drain_request& aske
     propose(*next, [this, self, answer](bool decided) mutable { decided ? answer() : change(self); });
   };
   (*attempt)();
-  return promise;
 }
 
 caf::response_promise placement_actor::rebalance(const messages::rebalance_request& asked) {

@@ -56,6 +56,7 @@ private:
   void propose(const store::placement& next, std::function<void(bool)> then);
   void change(const std::shared_ptr<std::function<void()>>& attempt);
   caf::response_promise drain(const store_messages::drain_request& asked);
+  void mark(const store_messages::drain_request& asked, caf::response_promise promise);
   caf::response_promise rebalance(const store_messages::rebalance_request& asked);
   /// Calls `use` with what the register says of all slots; not at all when the node does not answer.
   void ask_views(std::vector<store::slot_id> fresh, const std::function<void(const views&)>& use);

@@ -1,53 +1,129 @@
 #include "actors/store/register_actor.hpp"
 
+#include "actors/store/embedded_register.hpp"
+#include "base/log.hpp"
+
 #include <utility>
 
 namespace glocal::actors {
 
 namespace messages = store_messages;
 
-register_actor::register_actor(caf::actor_config& config, register_factory make, caf::actor node)
-    : runtime::observed_actor{config, "store register", "store/register"}, make_{std::move(make)}, node_{std::move(
-                                                                                                       node)} {}
+register_actor::register_actor(caf::actor_config& config, register_settings settings, runtime::transport transport,
+                               caf::actor node)
+    : runtime::observed_actor{config, "store register", "store/register"}, settings_{std::move(settings)},
+      transport_{std::move(transport)}, node_{std::move(node)} {}
 
 caf::behavior register_actor::make_behavior() {
-  register_ = make_(*this);
-  register_->watch([this](store::slot_id slot, const store::register_value& value) {
-    send(node_, messages::register_changed{slot, value});
-  });
+  register_ = settings_.make ? settings_.make(*this)
+                             : embedded_register(*this, transport_, [this] { return generation_.value().host; });
+  register_->watch([this](store::slot_id slot, const store::register_value& value) { on_change(slot, value); });
+  runtime::subscribe_peers(this, transport_);
+  const auto asker = [this] { return caf::actor_cast<caf::actor>(current_sender()); };
   return {
-      [this](const messages::register_read& request) {
-        ++reads_;
-        register_->get(request.slot, [this, slot = request.slot, shard = caf::actor_cast<caf::actor>(current_sender())](
-                                         std::optional<store::register_value> value) {
-          unreachable_ += !value;
-          answers_ = value.has_value();
-          send(shard, messages::register_answer{slot, std::move(value)});
-        });
+      [this, asker](const messages::register_read& request) { read(request.slot, asker()); },
+      [this, asker](messages::register_set& request) { set(request, asker()); },
+      [this](const messages::register_changed& change) { on_change(change.slot, change.value); },
+      [this](const messages::generation_loaded& loaded) { on_loaded(loaded); },
+      [this](messages::vacate_register& asked) { return on_vacate(asked); },
+      [this](runtime::wire_request_atom, const std::string&, const runtime::wire_message& message) {
+        return on_roll_call(message.view());
       },
-      [this](messages::register_set& request) {
-        ++sets_;
-        register_->compare_and_set(request.slot, request.expected, std::move(request.wanted),
-                                   [this, slot = request.slot,
-                                    shard = caf::actor_cast<caf::actor>(current_sender())](store::set_outcome outcome) {
-                                     conflicts_ += outcome.what == store::set_outcome::kind::conflict;
-                                     unknown_ += outcome.what == store::set_outcome::kind::unknown;
-                                     send(shard, messages::register_outcome{slot, std::move(outcome)});
-                                   });
-      },
+      [this](runtime::peer_up_atom, const std::string& node) { on_peer_up(node); },
+      [this](runtime::peer_down_atom, const std::string& node, const std::string&) { peers_.erase(node); },
       [](const messages::run& later) { later.what(); },
   };
 }
 
+void register_actor::read(store::slot_id slot, const caf::actor& asker) {
+  if (!is_usable())
+    return send(asker, messages::register_answer{slot, std::nullopt});
+  ++reads_;
+  register_->get(slot, [this, asked = question_of(slot), asker](std::optional<store::register_value> value) {
+    unreachable_ += !value;
+    answers_ = value.has_value();
+    if (value && !admits(asked, *value))
+      value.reset();
+    send(asker, messages::register_answer{asked.slot, std::move(value)});
+  });
+}
+
+void register_actor::set(messages::register_set& request, const caf::actor& asker) {
+  // A replica may have asked just before it was told to wait for another generation.
+  if (!is_usable() || !generation_->has(request.wanted.epoch))
+    return send(asker, messages::register_outcome{request.slot, {}});
+  ++sets_;
+  register_->compare_and_set(request.slot, request.expected, std::move(request.wanted),
+                             [this, asked = question_of(request.slot), asker](store::set_outcome outcome) {
+                               using kind = store::set_outcome::kind;
+                               if (outcome.what != kind::unknown && !admits(asked, outcome.now))
+                                 outcome = {};
+                               conflicts_ += outcome.what == kind::conflict;
+                               unknown_ += outcome.what == kind::unknown;
+                               send(asker, messages::register_outcome{asked.slot, std::move(outcome)});
+                             });
+}
+
+void register_actor::on_change(store::slot_id slot, const store::register_value& value) {
+  if (!is_usable() || slot >= copies_->size() || !generation_->has(value.view.epoch))
+    return;
+  note_epoch(slot, value.view.epoch);
+  send(node_, messages::register_changed{slot, value});
+}
+
+register_actor::question register_actor::question_of(store::slot_id slot) const {
+  return {slot, entries_, copies_->at(slot).end.epoch};
+}
+
+/// Whether replicas may act on what the register has answered.
+bool register_actor::admits(const question& asked, const store::register_value& value) {
+  if (!is_usable() || asked.entry != entries_)
+    return false;
+  if (asked.known >= generation_->first_epoch() && value.view.epoch < asked.known) {
+    spdlog::error("the register has lost what it said: slot {} was in epoch {}, and is said to be in {}. It is made "
+                  "anew from what the store nodes have",
+                  asked.slot, asked.known, value.view.epoch);
+    is_lost_ = true;
+  } else if (generation_->has(value.view.epoch)) {
+    note_epoch(asked.slot, value.view.epoch);
+    return true;
+  } else if (value.version == 0 && generation_->number == 0 && unheld_.contains(asked.slot)) {
+    return true;
+  } else {
+    unregistered_.insert(asked.slot);
+  }
+  call_roll();
+  return false;
+}
+
+void register_actor::note_epoch(store::slot_id slot, store::epoch_number epoch) {
+  if (auto& end = copies_->at(slot).end; end.epoch < epoch)
+    end = {epoch, 0};
+  unheld_.erase(slot);
+  unregistered_.erase(slot);
+}
+
 void register_actor::on_exit() {
   register_.reset();
+  vacations_.clear();
   node_ = {};
 }
 
 runtime::state_entries register_actor::state_summary() const {
-  return {{"answers", answers_ ? "true" : "false"}, {"reads", std::to_string(reads_)},
-          {"sets", std::to_string(sets_)},          {"conflicts", std::to_string(conflicts_)},
-          {"unknown", std::to_string(unknown_)},    {"unreachable", std::to_string(unreachable_)}};
+  const auto host = generation_ ? generation_->host : "";
+  const bool is_away = !host.empty() && host != transport_.node && !peers_.contains(host) && !answers_ && reads_ > 0;
+  return {{"answers", answers_ && is_usable() ? "true" : "false"},
+          {"generation", generation_ ? std::to_string(generation_->number) : ""},
+          {"host", host},
+          {"fault", is_away
+                        ? "no slot gets another primary until " + host +
+                              " is back, or has given up the register (glocal store drain " + host + " --register-only)"
+                        : fault_},
+          {"reads", std::to_string(reads_)},
+          {"sets", std::to_string(sets_)},
+          {"conflicts", std::to_string(conflicts_)},
+          {"unknown", std::to_string(unknown_)},
+          {"unreachable", std::to_string(unreachable_)}};
 }
 
 } // namespace glocal::actors

@@ -1,33 +1,132 @@
 #pragma once
 // A store node's one way to the configuration register: asks it for all its shards, and tells the node of changes.
 //
+// A register that says "nobody has this slot" is not believed: it may have lost its disk, and a slot that began anew
+// beside the one there is would lose every row. Replicas hear only what belongs to the node's generation
+// (store/register_generation.hpp); for the rest all store nodes are asked what they have:
+//
+//   nobody has anything of a slot, in the first generation   its first owner may begin it
+//   all copies are of earlier generations                    the node whose log ends latest registers its first view
+//   the register says less than this node knew it had said   the next generation begins, once all nodes answer
+//
 // Its register is made inside it, so that what the register calls back runs here.
-// Messages: register_read, register_set (messages.hpp).
+// Messages: register_read, register_set, register_changed, generation_loaded, vacate_register (messages.hpp); the frame
+// roll_call.
 
 #include "actors/store/messages.hpp"
 #include "runtime/observed.hpp"
+#include "runtime/transport.hpp"
 #include "store/register.hpp"
+
+#include <caf/response_promise.hpp>
 
 #include <functional>
 #include <memory>
+#include <set>
 
 namespace glocal::actors {
 
 /// Makes a node's register; its callbacks must run inside `owner`, as messages it handles.
 using register_factory = std::function<std::unique_ptr<store::config_register>(caf::event_based_actor& owner)>;
 
+struct register_settings {
+  std::shared_ptr<const store::hash_ring> ring;
+  /// Of each slot.
+  std::size_t copies = 0;
+  /// Null: it is embedded, at the node that the generation names.
+  register_factory make;
+};
+
 class register_actor final : public runtime::observed_actor {
 public:
-  register_actor(caf::actor_config& config, register_factory make, caf::actor node);
+  register_actor(caf::actor_config& config, register_settings settings, runtime::transport transport, caf::actor node);
 
   caf::behavior make_behavior() override;
   [[nodiscard]] runtime::state_entries state_summary() const override;
   void on_exit() override;
 
 private:
-  register_factory make_;
+  /// What was known when the register was asked; its answer can't be older.
+  struct question {
+    store::slot_id slot = 0;
+    std::uint64_t entry = 0;
+    store::epoch_number known = 0;
+  };
+  struct vacation {
+    store_messages::vacate_register asked;
+    caf::response_promise promise;
+  };
+  struct roll_under_way {
+    std::uint64_t entry = 0;
+    std::vector<store::slot_id> slots;
+    std::vector<vacation> vacations;
+    store::roll answers{};
+    std::size_t open = 0;
+  };
+
+  // register_actor.cpp
+  void read(store::slot_id slot, const caf::actor& asker);
+  void set(store_messages::register_set& request, const caf::actor& asker);
+  void on_change(store::slot_id slot, const store::register_value& value);
+  [[nodiscard]] bool is_usable() const noexcept { return copies_ && !is_lost_; }
+  [[nodiscard]] question question_of(store::slot_id slot) const;
+  [[nodiscard]] bool admits(const question& asked, const store::register_value& value);
+  void note_epoch(store::slot_id slot, store::epoch_number epoch);
+
+  // register_actor_generations.cpp
+  void on_loaded(const store_messages::generation_loaded& loaded);
+  [[nodiscard]] store::register_generation first_generation() const;
+  void hear_of(const std::optional<store::register_generation>& generation);
+  void enter(const store::register_generation& generation, bool is_saved = false);
+  [[nodiscard]] store::roll_answer answer_for(const std::vector<store::slot_id>& slots) const;
+  [[nodiscard]] caf::result<runtime::wire_message> on_roll_call(byte_view body);
+  void on_peer_up(const std::string& node);
+  void ask(const store::node_name& node, const std::vector<store::slot_id>& slots,
+           const std::function<void(std::optional<store::roll_answer>)>& then);
+  void call_roll();
+  void conclude(roll_under_way& done);
+  [[nodiscard]] std::vector<store::node_name> absent_from(const store::roll& answers) const;
+  void rebuild(const roll_under_way& done);
+  void register_first_view(store::slot_id slot, const store::slot_view& view);
+  [[nodiscard]] caf::response_promise on_vacate(store_messages::vacate_register& asked);
+  [[nodiscard]] store_messages::vacated vacate(const store_messages::vacate_register& asked,
+                                               std::vector<store::node_name> absent);
+  [[nodiscard]] bool is_store_node(const store::node_name& node) const;
+  void rest();
+  void hurry();
+  void complain(std::string fault);
+
+  const register_settings settings_;
+  const runtime::transport transport_;
   caf::actor node_;
   std::unique_ptr<store::config_register> register_;
+
+  /// What the disk has is known.
+  bool is_loaded_ = false;
+  /// None: the disk is new, and no other node has said which.
+  std::optional<store::register_generation> generation_;
+  /// How often one was entered: what was asked in another is void.
+  std::uint64_t entries_ = 0;
+  /// By slot, once it is entered: what replicas had then, or the latest epoch that they may have heard of since.
+  std::optional<std::vector<store::slot_copy>> copies_;
+  /// The register of this generation has taken back something that it said.
+  bool is_lost_ = false;
+  /// Slots that were asked for and have no view in this generation; and those that no node has anything of.
+  std::set<store::slot_id> unregistered_, unheld_;
+  /// First views that are being written.
+  std::set<store::slot_id> registering_;
+  std::vector<vacation> vacations_;
+  /// The others have not been told of this generation yet.
+  bool has_news_ = false;
+  /// A roll is under way; the pause after one lasts.
+  bool is_calling_ = false, is_resting_ = false;
+  std::uint64_t rests_ = 0;
+  std::chrono::milliseconds pause_{};
+  /// Store nodes that are connected.
+  std::set<store::node_name> peers_;
+  /// For the operator: what it waits for.
+  std::string fault_;
+
   /// The last read was answered.
   bool answers_ = false;
   std::uint64_t reads_ = 0, sets_ = 0, conflicts_ = 0, unknown_ = 0, unreachable_ = 0;

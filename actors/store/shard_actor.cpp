@@ -102,9 +102,8 @@ caf::behavior shard_actor::make_behavior() {
         take_if_held(done.slot, store::flushed_event{done.index, done.at});
       },
       [this](const messages::disk_failed& failed) { fail(failed.why); },
-      [this](messages::register_answer& answer) {
-        take_if_held(answer.slot, store::register_read_event{std::move(answer.value)});
-      },
+      [this](const messages::enter_generation& next) { return fence(next.generation); },
+      [this](messages::register_answer& answer) { on_register_answer(answer); },
       [this](messages::register_outcome& outcome) {
         take_if_held(outcome.slot, store::register_set_event{std::move(outcome.what)});
       },
@@ -266,6 +265,7 @@ void shard_actor::tick(store::timestamp now) {
   if (++engine_waits_ >= engine_ticks && !applied_.empty())
     end_turn_later();
   trim_rows();
+  answer_fences();
 }
 
 /// Each slot keeps its share.
@@ -535,6 +535,7 @@ void shard_actor::on_exit() {
     if (slot)
       records().retire(slot->record->id);
   readers_.clear();
+  fences_.clear();
   around_ = {};
 }
 

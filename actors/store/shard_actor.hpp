@@ -100,6 +100,8 @@ private:
     /// By the cluster's decision; since when there is nothing left to do for it here.
     bool is_placed_elsewhere = false;
     std::optional<store::timestamp> over_since{};
+    /// The register's generation may have begun without this copy.
+    bool is_given_up = false;
     /// In the inspector: a child of the shard that has no messages.
     std::shared_ptr<runtime::actor_cell> record{};
   };
@@ -151,6 +153,11 @@ private:
   [[nodiscard]] runtime::state_entries summary_of(const held_slot& slot) const;
   [[nodiscard]] runtime::observatory& records() const;
 
+  // shard_actor_generations.cpp
+  [[nodiscard]] caf::response_promise fence(const store::register_generation& generation);
+  void answer_fences();
+  void on_register_answer(store_messages::register_answer& answer);
+
   // shard_actor_cold_rows.cpp
   [[nodiscard]] bool may_park() const noexcept { return has_cold_rows_ || !parked_.empty(); }
   void take_or_park(store::slot_id id, store::replica_event&& event);
@@ -175,6 +182,8 @@ private:
   /// To the log, since there was time to spare.
   bool has_written_ = false;
   std::string failure_;
+  /// Answered when all logs are durable.
+  std::vector<caf::response_promise> fences_;
 
   // What the turn has led to.
   std::vector<store::replica_action> actions_;

@@ -27,8 +27,9 @@ private:
 };
 
 struct steered_cluster : store_cluster {
-  explicit steered_cluster(int nodes = 4, std::size_t replicas = 3, std::optional<std::uint64_t> seed = std::nullopt)
-      : store_cluster{seed, {}, nodes, ~std::size_t{0}, replicas} {
+  explicit steered_cluster(int nodes = 4, std::size_t replicas = 3, std::optional<std::uint64_t> seed = std::nullopt,
+                           register_kind where = register_kind::shared)
+      : store_cluster{seed, {}, nodes, ~std::size_t{0}, replicas, where} {
     await_decision();
   }
 
@@ -83,7 +84,7 @@ struct steered_cluster : store_cluster {
       out += std::string{"\n"} + key + ": " + Catch::Detail::stringify(states("store placement", key));
     const auto row = value(store::table::placement, std::string{store::placement_key});
     const auto placed = store::decode_placement(std::as_bytes(std::span{row}));
-    for (const auto& [slot, value] : registers->current) {
+    for (const auto& [slot, value] : registered()) {
       out += "\nslot " + std::to_string(slot) + " should be at";
       for (const auto& node : placed ? placed->slots[slot] : store::copy_list{})
         out += " " + node;
@@ -95,14 +96,14 @@ struct steered_cluster : store_cluster {
   }
   [[nodiscard]] std::map<std::string, int> copies() const {
     std::map<std::string, int> out;
-    for (const auto& [slot, value] : registers->current)
+    for (const auto& [slot, value] : registered())
       for (const auto& who : value.view.members)
         ++out[who.node];
     return out;
   }
   [[nodiscard]] std::map<std::string, int> leads() const {
     std::map<std::string, int> out;
-    for (const auto& [slot, value] : registers->current)
+    for (const auto& [slot, value] : registered())
       ++out[value.view.primary.node];
     return out;
   }

@@ -1,8 +1,9 @@
 #pragma once
 // Store nodes that keep copies of each slot (three of each, unless a test wants otherwise), and one node that uses
-// them, in virtual time on an in-memory network with a register in memory.
+// them, in virtual time on an in-memory network with a register in memory, or an embedded one.
 
 #include "actors/store/actor_store.hpp"
+#include "actors/store/embedded_register.hpp"
 #include "actors/store/memory_storage.hpp"
 #include "actors/store/placement_actor.hpp"
 #include "actors/store/process_register.hpp"
@@ -10,6 +11,7 @@
 #include "actors/store/store_node.hpp"
 #include "runtime/simulation.hpp"
 #include "store/contract_test.hpp"
+#include "store/replica_codec.hpp"
 
 #include <functional>
 #include <map>
@@ -81,6 +83,8 @@ private:
   std::map<glocal::store::watch_id, glocal::store::watch_id> ids_;
 };
 
+enum class register_kind : std::uint8_t { shared, embedded };
+
 class store_cluster : public glocal::store::contract_fixture {
 public:
   static constexpr auto deadline = actor_store::options{}.deadline;
@@ -88,12 +92,19 @@ public:
   struct store_host {
     runtime::transport transport;
     memory_disks disks;
-    caf::actor node, client, placement;
+    std::shared_ptr<glocal::store::memory_disk> register_disk = std::make_shared<glocal::store::memory_disk>();
+    caf::actor register_server, node, client, placement;
+
+    void wipe() {
+      disks.wipe();
+      register_disk->wipe();
+    }
   };
 
   explicit store_cluster(std::optional<std::uint64_t> seed = std::nullopt, glocal::store::slot_options slots = {},
-                         int nodes = 3, std::size_t memory_bytes = ~std::size_t{0}, std::size_t replicas = 3)
-      : sim{seed}, slots_{slots}, memory_bytes_{memory_bytes} {
+                         int nodes = 3, std::size_t memory_bytes = ~std::size_t{0}, std::size_t replicas = 3,
+                         register_kind where = register_kind::shared)
+      : sim{seed}, is_embedded{where == register_kind::embedded}, slots_{slots}, memory_bytes_{memory_bytes} {
     write_cluster_file(nodes, replicas);
     for (const auto& each : ring->nodes())
       start(each.name);
@@ -113,11 +124,12 @@ public:
   void run_until_idle() override { sim.run(); }
   void advance(std::chrono::milliseconds by) override { sim.advance(by); }
 
-  /// Nodes and clients that start from now on know of so many store nodes, and copies of each slot.
-  void write_cluster_file(int nodes, std::size_t replicas = 3) {
+  /// Nodes and clients that start from now on know of the store nodes with these numbers, and so many copies of each
+  /// slot.
+  void write_cluster_file(int last, std::size_t replicas = 3, int first = 1) {
     replicas_ = replicas;
     std::vector<glocal::store::ring_node> names;
-    for (int i = 1; i <= nodes; ++i)
+    for (int i = first; i <= last; ++i)
       names.push_back({"s" + std::to_string(i), ""});
     ring = std::make_shared<const glocal::store::hash_ring>(*glocal::store::hash_ring::make(std::move(names), 32));
   }
@@ -130,7 +142,10 @@ public:
     settings.ring = ring;
     settings.replicas = replicas_;
     settings.replica.watches = slots_;
-    settings.config_register = process_register::factory(registers);
+    if (is_embedded)
+      start_register_server(host);
+    else
+      settings.config_register = process_register::factory(registers);
     host.node =
         sim.own(sim.system().spawn<store_node>(settings, host.transport, host.disks.storage(ring->slot_count())));
     host.transport.directory->add(std::string{store_node_name}, host.node);
@@ -146,8 +161,9 @@ public:
   void kill(const std::string& name) {
     auto& host = hosts.at(name);
     host.transport.directory->clear();
-    for (auto* each : {&host.placement, &host.client, &host.node}) {
-      caf::anon_send_exit(*each, caf::exit_reason::kill);
+    for (auto* each : {&host.placement, &host.client, &host.node, &host.register_server}) {
+      if (*each)
+        caf::anon_send_exit(*each, caf::exit_reason::kill);
       *each = {};
     }
     for (const auto& [other, each] : hosts)
@@ -248,10 +264,22 @@ public:
   }
   /// The node that the register says is primary of this key's slot.
   [[nodiscard]] std::string primary_of(glocal::store::table in, const std::string& key) const {
-    return registers->current.at(glocal::store::slot_of(in, key, ring->slot_count())).view.primary.node;
+    return registered().at(glocal::store::slot_of(in, key, ring->slot_count())).view.primary.node;
+  }
+  /// What the register says; of those that are or were embedded, the latest.
+  [[nodiscard]] std::map<glocal::store::slot_id, glocal::store::register_value> registered() const {
+    auto out = registers->current;
+    for (const auto& [name, host] : hosts)
+      for (const auto& [slot, data] : host.register_disk->slots)
+        for (const auto& [key, row] : data.entries)
+          if (const auto saved = glocal::store::decode_register_reply(std::as_bytes(std::span{row.value()}));
+              saved && saved->now.view.epoch > out[slot].view.epoch)
+            out[slot] = saved->now;
+    return out;
   }
 
   runtime::simulation sim;
+  const bool is_embedded;
   std::shared_ptr<const glocal::store::hash_ring> ring;
   std::shared_ptr<process_register::values> registers = std::make_shared<process_register::values>();
   std::map<std::string, store_host> hosts;
@@ -260,6 +288,15 @@ public:
   std::unique_ptr<remote_store> user;
 
 private:
+  void start_register_server(store_host& host) {
+    const auto open = [disk = host.register_disk] {
+      return std::unique_ptr<glocal::store::engine>{std::make_unique<glocal::store::memory_engine>(disk)};
+    };
+    host.register_server =
+        sim.own(sim.system().spawn<embedded_register_server>(host.transport, open, ring->slot_count()));
+    host.transport.directory->add(std::string{register_server_name}, host.register_server);
+  }
+
   glocal::store::slot_options slots_;
   std::size_t memory_bytes_, replicas_ = 0;
 };

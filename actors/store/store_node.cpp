@@ -24,7 +24,7 @@ namespace {
 constexpr std::chrono::minutes load_patience{10};
 
 static_assert(static_cast<std::uint16_t>(frame_kind::batch_request) > runtime::kind_ranges::store &&
-              static_cast<std::uint16_t>(frame_kind::watch_taken) < runtime::kind_ranges::edge);
+              static_cast<std::uint16_t>(frame_kind::roll_answer) < runtime::kind_ranges::edge);
 
 std::shared_ptr<store::epoch_count> make_epoch_count() {
   std::random_device random;
@@ -61,7 +61,9 @@ caf::behavior store_node::make_behavior() {
     log_ = spawn<log_actor, caf::linked>(storage_, backlog_, gate_, syncs_);
     engine_ = spawn<engine_actor, caf::linked>(storage_.engine, backlog_);
   }
-  register_ = spawn<register_actor, caf::linked>(settings_.config_register, std::move(self));
+  const auto copies = std::min(settings_.replicas, settings_.ring->nodes().size());
+  register_ = spawn<register_actor, caf::linked>(register_settings{settings_.ring, copies, settings_.config_register},
+                                                 transport_, std::move(self));
   runtime::subscribe_peers(this, transport_);
   std::vector<store::slot_id> placed;
   for (store::slot_id slot = 0; slot < settings_.ring->slot_count(); ++slot)
@@ -83,6 +85,8 @@ caf::behavior store_node::make_behavior() {
       [this](const messages::snapshot_slot& asked) { return on_snapshot(asked); },
       [this](messages::shard_output& output) { on_output(output); },
       [this](messages::register_changed& change) { on_register_change(change); },
+      [this](const messages::enter_generation& next) { return on_generation(next); },
+      [this](messages::vacate_register& asked) { return delegate(register_, std::move(asked)); },
       [this](const messages::placed& decided) { on_placed(decided); },
       [this](const messages::views_request& asked) { return on_views(asked); },
       [this](const messages::register_answer& answer) {
@@ -176,6 +180,7 @@ store_node::answer store_node::on_request(const std::string& from, const runtime
   case frame_kind::scan_request: return on_scan(message.view());
   case frame_kind::lease_request: return on_lease(message.view());
   case frame_kind::watch_request: return on_watch(from, message.view());
+  case frame_kind::roll_call: return on_roll_call(from, message);
   default: return runtime::make_error(runtime::transport_errc::refused, "not a request of the store");
   }
 }
@@ -318,8 +323,7 @@ void store_node::on_cast(const std::string& from, const runtime::wire_message& m
     auto change = store::decode_register_request(message.view());
     if (!change || !change->wanted)
       return note_error("a malformed notice of the register from " + from);
-    messages::register_changed known{change->slot, {change->expected, std::move(*change->wanted)}};
-    return on_register_change(known);
+    return send(register_, messages::register_changed{change->slot, {change->expected, std::move(*change->wanted)}});
   }
   const auto kind = static_cast<frame_kind>(message.kind);
   if (kind != frame_kind::watch_cancel && kind != frame_kind::watch_hold && kind != frame_kind::watch_taken)

@@ -43,6 +43,7 @@ struct store_node_settings {
   /// Copies of each slot, as far as there are nodes.
   std::size_t replicas = 3;
   store::replica_options replica = default_replica_options();
+  /// Null: it is embedded; the node then needs an embedded_register_server.
   register_factory config_register;
   /// Actors that share the node's slots: as many as workers may run at the same time. More only make smaller turns.
   std::size_t shards = 1;
@@ -147,8 +148,11 @@ private:
   void erase(store::slot_id slot);
   void on_placed(const store_messages::placed& decided);
   caf::response_promise on_views(const store_messages::views_request& asked);
+  caf::response_promise on_generation(const store_messages::enter_generation& next);
+  void fence_shards(const store_messages::enter_generation& next, const caf::response_promise& promise);
   void learn_view(store::slot_id slot, const store::register_value& value);
   answer on_request(const std::string& from, const runtime::wire_message& message);
+  answer on_roll_call(const std::string& from, const runtime::wire_message& message);
   answer on_batch(byte_view body);
   answer on_scan(byte_view body);
   answer on_lease(byte_view body);

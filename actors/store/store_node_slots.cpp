@@ -6,6 +6,7 @@
 #include "base/log.hpp"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 namespace glocal::actors {
@@ -40,6 +41,9 @@ void store_node::start(messages::loaded_slots& loaded) {
   for (std::size_t i = 0; i < shards; ++i)
     shards_.push_back(spawn<shard_actor, caf::linked>(i, around));
   pulses_.resize(shards);
+  const bool has_copies = std::ranges::any_of(
+      loaded.slots, [](const auto& slot) { return slot.second.state.at.index != 0 || !slot.second.log.empty(); });
+  send(register_, messages::generation_loaded{std::move(loaded.generation), has_copies});
   for (auto& [slot, recovered] : loaded.slots)
     if (slot < states_.size())
       hold(slot, std::move(recovered));
@@ -81,6 +85,13 @@ void store_node::erase(store::slot_id slot) {
   slots_.erase(std::ranges::lower_bound(slots_, slot));
   states_[slot].reset();
   leaving_.insert(slot);
+  // The slot may be back before a tick has missed it, and would know nothing of them.
+  std::vector<store::subscription_id> watching;
+  for (const auto& [id, each] : streams_)
+    if (std::ranges::count(each.slots, slot) > 0)
+      watching.push_back(id);
+  for (const auto id : watching)
+    end_stream(id);
   const auto order = [this, slot](const caf::actor& disk, auto what, auto next) {
     request(disk, caf::infinite, what).then(std::move(next), [this, slot](const caf::error& why) {
       note_error("slot " + std::to_string(slot) + " has left and can't be erased: " + runtime::describe(why));
@@ -140,8 +151,54 @@ caf::response_promise store_node::on_views(const messages::views_request& asked)
   return promise;
 }
 
+/// A node that could not enter a generation is absent: all slots would wait for it.
+store_node::answer store_node::on_roll_call(const std::string& from, const runtime::wire_message& message) {
+  if (const auto disk = disk_state(); disk != "ok")
+    return runtime::make_error(runtime::transport_errc::refused, "its disk: " + disk);
+  auto promise = make_response_promise();
+  promise.delegate(register_, runtime::wire_request_atom_v, from, message);
+  return promise;
+}
+
+caf::response_promise store_node::on_generation(const messages::enter_generation& next) {
+  auto promise = make_response_promise();
+  std::ranges::fill(views_, std::nullopt);
+  if (next.is_saved) {
+    fence_shards(next, promise);
+    return promise;
+  }
+  backlog_->hurry();
+  request(engine_, caf::infinite, next)
+      .then([this, next, promise](caf::ok_atom) { fence_shards(next, promise); },
+            [promise](caf::error& why) mutable { promise.deliver(std::move(why)); });
+  return promise;
+}
+
+void store_node::fence_shards(const messages::enter_generation& next, const caf::response_promise& promise) {
+  struct joined_fence {
+    caf::response_promise promise;
+    std::size_t open = 0;
+    messages::fenced all{};
+  };
+  const auto joined = std::make_shared<joined_fence>(joined_fence{promise, shards_.size()});
+  for (const auto& shard : shards_)
+    request(shard, caf::infinite, next)
+        .then(
+            [joined](const messages::fenced& part) {
+              std::ranges::copy(part.copies, std::back_inserter(joined->all.copies));
+              if (--joined->open == 0)
+                joined->promise.deliver(std::move(joined->all));
+            },
+            [joined](caf::error& why) {
+              if (joined->promise.pending())
+                joined->promise.deliver(std::move(why));
+            });
+}
+
+/// Versions of two generations can't be compared.
 void store_node::learn_view(store::slot_id slot, const store::register_value& value) {
-  if (auto& known = views_[slot]; !known || known->version < value.version)
+  auto& known = views_[slot];
+  if (!known || std::tie(known->view.epoch, known->version) < std::tie(value.view.epoch, value.version))
     known = value;
 }
 

@@ -1,14 +1,9 @@
 // A store that gets another size while it has rows: more or fewer nodes, more or fewer copies, nodes that are lost for
 // good.
 
-#include "actors/store/steered_cluster_test.hpp"
-
-#include <spdlog/fmt/fmt.h>
+#include "actors/store/resized_cluster_test.hpp"
 
 #include <array>
-#include <cstdlib>
-#include <deque>
-#include <random>
 
 using namespace glocal;
 using namespace glocal::actors;
@@ -16,110 +11,20 @@ namespace messages = store_messages;
 
 namespace {
 
-constexpr int most_nodes = 7;
 #ifdef __SANITIZE_ADDRESS__
 constexpr unsigned long stories = 2; // ten times slower; what it looks for needs no rare seed
 #else
 constexpr unsigned long stories = 45;
 #endif
 
-struct store_size {
-  int nodes = 0;
-  std::size_t copies = 0;
-};
-
-/// With rows in it, and what an operator does by docs/store-api.md.
-struct resized_cluster : steered_cluster {
-  explicit resized_cluster(store_size first, std::optional<std::uint64_t> seed = std::nullopt)
-      : steered_cluster{first.nodes, first.copies, seed}, size{first} {
-    for (int i = 0; i < 60; ++i)
-      load.write();
-    watch();
-  }
-
-  static std::string name_of(int node) { return "s" + std::to_string(node); }
-
-  /// Its machine is off: nobody even connects.
-  void switch_off(int node) {
-    kill(name_of(node));
-    off.insert(node);
-    isolate_those_off();
-  }
-  void switch_on(int node) {
-    off.erase(node);
-    isolate_those_off();
-    start(name_of(node));
-  }
-  /// The old nodes are restarted one after the other, then the new ones start, and the user last.
-  void roll_out(store_size next, std::chrono::milliseconds between) {
-    const auto before = std::exchange(size, next);
-    write_cluster_file(size.nodes, size.copies);
-    for (int node = size.nodes + 1; node <= before.nodes; ++node)
-      if (!off.contains(node))
-        switch_off(node);
-    for (int node = 1; node <= size.nodes; ++node) {
-      if (node > before.nodes && hosts.contains(name_of(node)))
-        hosts.at(name_of(node)).disks.wipe();
-      if (node <= before.nodes && off.contains(node))
-        continue;
-      if (node <= before.nodes)
-        kill(name_of(node));
-      switch_on(node);
-      sim.advance(between);
-    }
-    client = add_client(edge);
-    user = add_user("user");
-    watch();
-  }
-  /// Asks the first node that is on.
-  [[nodiscard]] bool drain(int node, bool undo = false) {
-    int asked = 1;
-    while (off.contains(asked))
-      ++asked;
-    return steer(name_of(asked), messages::drain_request{name_of(node), undo}).what == messages::steered::kind::done;
-  }
-  /// All moves end, each slot has its copies and takes writes, no row is lost, and the watcher has them all.
-  void check_settles() {
-    sim.advance(10s);
-    await_settled([&] { load.write(); }, 120s);
-    for (const auto& [slot, value] : registers->current) {
-      INFO("slot " << slot);
-      REQUIRE(value.view.members.size() == size.copies);
-    }
-    const auto unknown = load.unknown;
-    for (int i = 0; i < 60; ++i)
-      load.write();
-    CHECK(load.unknown == unknown);
-    load.check();
-    sim.advance(5s);
-    for (const auto& [key, value] : load.told)
-      REQUIRE(copy_->rows[key] == value);
-  }
-
-  store_size size;
-  std::set<int> off;
-  writer load{*this};
-
-private:
-  void watch() {
-    copy_ = std::make_shared<store::contract_copy>();
-    (void)user->watch(store::table::paths, "", [copy = copy_](const store::watch_event& event) { copy->apply(event); });
-  }
-  void isolate_those_off() {
-    std::vector<std::vector<std::string>> groups{{"e1"}};
-    for (int node = 1; node <= most_nodes; ++node)
-      (off.contains(node) ? groups.emplace_back() : groups.front()).push_back(name_of(node));
-    sim.network().partition(groups);
-  }
-
-  std::shared_ptr<store::contract_copy> copy_;
-};
-
 /// What befalls a store in one seed: each step as soon as it may come, mostly amid the moves of the one before.
-class operator_story {
+class operator_story : seeded_story {
 public:
-  explicit operator_story(unsigned seed) : random_{seed}, cluster_{first_size(), seed} {
-    tell("{} copies on {} nodes", cluster_.size.copies, cluster_.size.nodes);
+  explicit operator_story(unsigned seed)
+      : seeded_story{seed}, cluster_{first_size(), seed,
+                                     seed % 2 == 0 ? register_kind::shared : register_kind::embedded} {
+    tell("{} copies on {} nodes{}", cluster_.size.copies, cluster_.size.nodes,
+         cluster_.is_embedded ? ", with an embedded register" : "");
   }
 
   void play(int steps) {
@@ -127,7 +32,7 @@ public:
                                     &operator_story::rebalance, &operator_story::take_away,     &operator_story::lose,
                                     &operator_story::shrink};
     for (; steps > 0; --steps) {
-      (this->*all.at(random_() % all.size()))();
+      (this->*pick(all))();
       for (int i = up_to(20); i > 0; --i) {
         cluster_.load.write();
         cluster_.sim.advance(100ms);
@@ -137,7 +42,6 @@ public:
   }
 
 private:
-  int up_to(int most) { return 1 + static_cast<int>(random_() % static_cast<unsigned>(most)); }
   std::chrono::milliseconds a_while() { return std::chrono::milliseconds{up_to(3000)}; }
   std::size_t copies_on(int nodes) { return static_cast<std::size_t>(up_to(std::min(nodes, 4))); }
   store_size first_size() {
@@ -146,11 +50,6 @@ private:
   }
   [[nodiscard]] int usable() const { return cluster_.size.nodes - static_cast<int>(drained_.size()); }
   [[nodiscard]] bool can_spare_one() const { return usable() > static_cast<int>(cluster_.size.copies); }
-  template <class... Values>
-  void tell(fmt::format_string<Values...> what, Values&&... values) {
-    told_.emplace_back(Catch::MessageBuilder{"story", CATCH_INTERNAL_LINEINFO, Catch::ResultWas::Info}
-                       << fmt::format(what, std::forward<Values>(values)...));
-  }
   void mark(int node, bool is_drained) {
     tell("s{} is drained{}", node, is_drained ? "" : " no more");
     REQUIRE(cluster_.drain(node, !is_drained));
@@ -161,7 +60,7 @@ private:
   }
 
   void grow() {
-    const auto nodes = std::min(cluster_.size.nodes + up_to(2), most_nodes);
+    const auto nodes = std::min(cluster_.size.nodes + up_to(2), resized_cluster::most_nodes);
     tell("{} nodes", nodes);
     cluster_.roll_out({nodes, cluster_.size.copies}, a_while());
   }
@@ -198,8 +97,10 @@ private:
     cluster_.sim.advance(a_while());
     tell("s{} is lost", node);
     cluster_.switch_off(node);
-    cluster_.hosts.at(resized_cluster::name_of(node)).disks.wipe();
+    cluster_.hosts.at(resized_cluster::name_of(node)).wipe();
     cluster_.sim.advance(10s);
+    REQUIRE(cluster_.take_register_from(node));
+    cluster_.sim.advance(2s);
     if (!can_spare_one())
       mark(other, false);
     mark(node, true);
@@ -217,11 +118,8 @@ private:
     mark(last, false);
   }
 
-  std::mt19937 random_;
   resized_cluster cluster_;
   std::set<int> drained_;
-  /// Shown with whatever fails.
-  std::deque<Catch::ScopedMessage> told_;
 };
 
 } // namespace

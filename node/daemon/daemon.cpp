@@ -155,8 +155,6 @@ struct daemon::parts {
   runtime::transport transport;
   std::shared_ptr<const store::hash_ring> ring;
   std::shared_ptr<store::engine> engine;
-  /// Of the embedded register; null unless it is here.
-  std::shared_ptr<store::engine> register_engine;
   /// Of a register in etcd, or of a store that is there; null without one.
   std::shared_ptr<store::etcd_client> etcd;
   /// UDP 4342, for both who speak LISP; with the role `lisp` from the start, else when the edge's xTR wants it.
@@ -191,9 +189,10 @@ struct daemon::parts {
   [[nodiscard]] caf::actor edge_client() const {
     return config.store.cache_entries == 0 ? client() : directory->find(actors::store_cache_name);
   }
-  /// Where the embedded register is.
-  [[nodiscard]] const std::string& register_node() const { return ring->nodes().front().name; }
-  /// For people.
+  [[nodiscard]] std::filesystem::path register_directory() const {
+    return options.data_dir / (self.name + ".store-register");
+  }
+  /// For people; empty where the register is embedded.
   [[nodiscard]] std::string register_text() const;
   /// All that this edge publishes hangs on it; another incarnation has another.
   [[nodiscard]] store::lease_id lease() const { return hash_text(self.name, incarnation) | 1; }
@@ -311,10 +310,10 @@ expected<void, std::string> daemon::parts::open_engine() {
   return open_register();
 }
 
-/// A register that begins empty beside slots that do not would make a primary of who has nothing: what the first start
+/// Nodes that restart one after the other with another kind of register would have two at a time: what the first start
 /// chose, stays.
 expected<void, std::string> daemon::parts::open_register() {
-  const auto embedded = options.data_dir / (self.name + ".store-register");
+  const auto embedded = register_directory();
   const auto elsewhere = options.data_dir / (self.name + ".store-register-in-etcd");
   const bool wants_etcd = config.store.where != store_register::embedded;
   const auto& other = wants_etcd ? embedded : elsewhere;
@@ -330,20 +329,13 @@ expected<void, std::string> daemon::parts::open_register() {
     if (!(mark << "The register of this node's slots is in etcd.\n") || !mark.flush())
       return unexpected{elsewhere.string() + ": can't be written"};
     etcd = std::make_shared<store::etcd_client>(store::etcd_settings{config.etcd_endpoints()});
-    return {};
+  } else if (std::filesystem::create_directories(embedded, failure); failure) {
+    return unexpected{embedded.string() + ": " + failure.message()};
   }
-  if (self.name != register_node())
-    return {};
-  auto opened = store::open_rocksdb(embedded, {config.name, static_cast<store::slot_id>(config.store.slots)});
-  if (!opened)
-    return unexpected{opened.error().message};
-  register_engine = std::move(*opened);
   return {};
 }
 
 std::string daemon::parts::register_text() const {
-  if (!etcd)
-    return "embedded at " + register_node();
   std::string out;
   for (const auto& endpoint : config.etcd_endpoints())
     out += (out.empty() ? "etcd at " : ", ") + endpoint;
@@ -473,10 +465,10 @@ std::vector<runtime::child_spec> daemon::parts::node_children() {
     spec.start = std::move(start);
     children.push_back(std::move(spec));
   };
-  if (register_engine)
+  if (is_store() && !etcd)
     add(std::string{actors::register_server_name}, [this](caf::local_actor& parent) {
-      return parent.spawn<actors::embedded_register_server, caf::detached>(transport, register_engine,
-                                                                           ring->slot_count());
+      const auto open = [this] { return store::open_rocksdb(register_directory(), {config.name, ring->slot_count()}); };
+      return parent.spawn<actors::embedded_register_server, caf::detached>(transport, open, ring->slot_count());
     });
   if (is_store())
     add(std::string{actors::store_node_name}, [this](caf::local_actor& parent) {
@@ -487,8 +479,8 @@ std::vector<runtime::child_spec> daemon::parts::node_children() {
       // Rows can't leave memory before the engine has them.
       settings.max_backlog_bytes = std::min(settings.max_backlog_bytes, store_memory_bytes() / 2);
       settings.replicas = config.replica_count();
-      settings.config_register =
-          etcd ? actors::register_in_etcd(etcd, config.name) : actors::embedded_register(transport, register_node());
+      if (etcd)
+        settings.config_register = actors::register_in_etcd(etcd, config.name);
       actors::store_storage storage;
       storage.engine = engine;
       storage.slot_count = ring->slot_count();

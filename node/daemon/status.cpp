@@ -132,19 +132,21 @@ json edge_status(const status_sources& sources, const std::vector<actor_record>&
   return out;
 }
 
-json store_status(const actor_record& node, const std::string& where, const std::vector<actor_record>& records) {
+json store_status(const actor_record& node, const std::string& etcd, const std::vector<actor_record>& records) {
   json operations = json::object();
   for (const auto* kind : {"gets", "puts", "puts_if_absent", "compare_and_sets", "erases", "scans"})
     operations[kind] = number_of(node, kind);
   // Without it everything goes on but fail-over.
   const auto ways = of_kind(records, "store register");
   const bool answers = std::ranges::all_of(ways, [](const auto* way) { return state_of(*way, "answers") == "true"; });
+  const auto host = ways.empty() ? std::string{} : std::string{state_of(*ways.front(), "host")};
+  const auto what = !etcd.empty() ? etcd : host.empty() ? "embedded" : "embedded at " + host;
   return {{"slots", number_of(node, "slots")},
           {"copies", number_of(node, "copies")},
           {"keys", number_of(node, "keys")},
           {"watchers", number_of(node, "watchers")},
           {"operations", operations},
-          {"register", {{"what", where}, {"answers", answers}}},
+          {"register", {{"what", what}, {"answers", answers}}},
           {"ready", is_ready(node)}};
 }
 

@@ -47,7 +47,7 @@ struct status_sources {
   std::shared_ptr<const actors::talkers> talkers{};
   /// Null on nodes that are no store.
   std::shared_ptr<const actors::slot_meters> slots{};
-  /// What and where the store's register is, for people; of store nodes.
+  /// The etcd that has the store's register, for people; empty where that is embedded.
   std::string store_register{};
   /// That is where the whole store is.
   bool store_is_etcd = false;

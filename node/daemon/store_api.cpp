@@ -127,7 +127,7 @@ void add_store_api(api_handlers& to, caf::actor_system& system, runtime::transpo
   to.post_call["store/batch"] = [caller](const api_call& call) { return run_batch(*caller, parse_batch(call.body)); };
   to.post_call["store/drain"] = [&system, caller](const api_call& call) {
     auto asked = parse_drain(call.body);
-    return steer(system, *caller, messages::drain_request{std::move(asked.node), asked.undo});
+    return steer(system, *caller, messages::drain_request{std::move(asked.node), asked.undo, asked.register_only});
   };
   to.post_call["store/rebalance"] = [&system, caller](const api_call& call) {
     return steer(system, *caller, messages::rebalance_request{parse_rebalance(call.body)});

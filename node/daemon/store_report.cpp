@@ -78,6 +78,8 @@ std::string store_report(const store::ring_node& node, store::slot_id slot_count
       head.add("disk", state_of(*one, "disk"));
       head.add("engine_waiting_bytes", number_of(*one, "backlog_bytes"));
     }
+    for (const auto* one : of_kind(records, "store register"))
+      head.add("register_fault", state_of(*one, "fault"));
     for (const auto* one : of_kind(records, "store log")) {
       head.add("log_bytes", number_of(*one, "held_bytes"));
       head.add("log_segments", number_of(*one, "segments"));

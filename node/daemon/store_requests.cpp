@@ -421,6 +421,9 @@ store_drain parse_drain(std::string_view body) {
   if (out.node.empty() || out.node.size() > store::limits::node_name_bytes)
     refuse("'node' must be given: the name of a store node");
   out.undo = from.flag("undo");
+  out.register_only = from.flag("register_only");
+  if (out.undo && out.register_only)
+    refuse("'register_only' can't be undone: the register stays where it is, until that node is drained");
   from.end();
   return out;
 }

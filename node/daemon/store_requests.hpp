@@ -76,7 +76,7 @@ struct store_lease {
 [[nodiscard]] store_lease parse_lease(std::string_view body, bool grant);
 struct store_drain {
   std::string node;
-  bool undo = false;
+  bool undo = false, register_only = false;
 };
 [[nodiscard]] store_drain parse_drain(std::string_view body);
 /// Whether it is only to be said what would move.

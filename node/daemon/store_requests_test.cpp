@@ -145,6 +145,8 @@ TEST_CASE("queries are understood, or refused") {
   CHECK(refused([] { return parse_lease(R"({"ttl_ms":999})", true); }).first == 400);
   CHECK(refused([] { return parse_lease("{}", false); }).first == 400);
   CHECK(parse_drain(R"({"node":"s2","undo":true})").undo);
+  CHECK(parse_drain(R"({"node":"s2","register_only":true})").register_only);
+  CHECK(refused([] { return parse_drain(R"({"node":"s2","undo":true,"register_only":true})"); }).first == 400);
   CHECK(refused([] { return parse_drain("{}"); }).first == 400);
   CHECK(refused([] { return parse_drain(R"({"node":"s2","undo":1})"); }).first == 400);
   CHECK(refused([] { return parse_drain(R"({"node":"s2","force":true})"); }).first == 400);

@@ -51,6 +51,15 @@ public:
     at(i).kill();
     processes_[i].reset();
   }
+  /// All its members begin again with nothing.
+  void wipe() {
+    for (std::size_t i = 0; i < size(); ++i) {
+      kill(i);
+      std::filesystem::remove_all(directory_ / name_of(i));
+    }
+    for (std::size_t i = 0; i < size(); ++i)
+      start(i);
+  }
   /// With the data that it had.
   void start(std::size_t i) {
     const auto own = name_of(i);

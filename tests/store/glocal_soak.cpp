@@ -98,7 +98,8 @@ public:
         {"cut", [](soak& in, workload& load) { return in.cut(load); }},
         {"isolate", [](soak& in, workload& load) { return in.isolate(load); }},
         {"all", [](soak& in, workload& load) { return in.kill_all(load); }},
-        {"register", [](soak& in, workload& load) { return in.stop_register(load); }},
+        {"register",
+         [](soak& in, workload& load) { return in.etcd_ ? in.stop_etcd(load) : in.replace_register(load); }},
     };
     return all;
   }
@@ -128,7 +129,7 @@ private:
   /// Half of them hit where most is going on. Never the node of an embedded register: without it nobody takes over.
   std::size_t victim() {
     const auto node = random_() % 2 == 0 ? busiest(cluster_) : random_() % cluster_.size();
-    return plan_.embedded && node == 0 ? 1 + random_() % (cluster_.size() - 1) : node;
+    return plan_.embedded && node == host_ ? (node + 1 + random_() % (cluster_.size() - 1)) % cluster_.size() : node;
   }
 
   std::string kill(const workload& load, bool wiped) {
@@ -193,15 +194,36 @@ private:
       cluster_.start(i);
     return "all killed";
   }
-  std::string stop_register(const workload& load) {
+  std::string stop_etcd(const workload& load) {
     auto& member = etcd_->at(random_() % 3);
     member.stop();
     load.await_progress(progress_in_fault, patience);
     member.resume();
     return "an etcd stopped";
   }
+  /// Its node gets a new disk, or gives the register up: alive or dead.
+  std::string replace_register(const workload& load) {
+    const auto node = host_;
+    const auto how = random_() % 3;
+    if (how == 0) {
+      cluster_.kill(node);
+      cluster_.wipe(node);
+      cluster_.start(node);
+      return name(node) + " killed, its disk wiped with the register";
+    }
+    if (how == 1)
+      cluster_.kill(node);
+    cluster_.take_register_from(node, patience);
+    host_ = node == 0 ? 1 : 0;
+    load.await_progress(progress_in_fault, patience);
+    if (how == 1)
+      cluster_.start(node);
+    return "the register taken from " + name(node) + (how == 1 ? ", which was killed" : "");
+  }
 
   const plan plan_;
+  /// Of an embedded register.
+  std::size_t host_ = 0;
   std::mt19937_64 random_;
   /// Null where the register is embedded.
   std::unique_ptr<etcd_cluster> etcd_;
@@ -233,7 +255,8 @@ int main(int argc, char** argv) {
   app.add_option("--replicas", what.replicas, "Copies of each slot; fewer than three could not go on during a fault")
       ->check(CLI::Range(3, 7))
       ->capture_default_str();
-  app.add_flag("--embedded", what.embedded, "The register is at the first node, not in etcd; faults spare that node");
+  app.add_flag("--embedded", what.embedded,
+               "The register is at a node, not in etcd; only the fault 'register' hits that node");
   app.add_option("--operations", what.operations, "Acknowledged, until it ends");
   app.add_option("--seconds", what.seconds, "Until it ends; 60 when neither is given");
   app.add_option("--clients", what.clients, "Operations under way at once")
@@ -253,12 +276,8 @@ int main(int argc, char** argv) {
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? 0 : 2;
   }
-  if (what.embedded)
-    std::erase(what.faults, "register");
-  if (what.faults.empty() || what.replicas > what.nodes) {
-    std::fprintf(stderr, "glocal-soak: %s\n",
-                 what.faults.empty() ? "the fault 'register' stops an etcd: leave --embedded out"
-                                     : "give no more --replicas than --nodes");
+  if (what.replicas > what.nodes) {
+    std::fprintf(stderr, "glocal-soak: give no more --replicas than --nodes\n");
     return 2;
   }
   if (what.operations == 0 && what.seconds == 0)

@@ -210,6 +210,12 @@ void store_processes::wipe(std::size_t node) const {
       std::filesystem::remove_all(entry.path());
 }
 
+void store_processes::take_register_from(std::size_t node, std::chrono::seconds patience) const {
+  const auto body = R"({"register_only": true, "node": ")" + name(node) + "\"}";
+  await(patience, "the register stays at " + name(node),
+        [&] { return post((node + 1) % size(), "drain", body) == 200; });
+}
+
 void store_processes::set_detour(std::size_t node, std::chrono::milliseconds round_trip) {
   for (std::size_t other = 0; other < size(); ++other)
     relays_->set_round_trip(node, other, options_.round_trip + round_trip);

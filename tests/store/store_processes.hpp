@@ -66,6 +66,8 @@ public:
   void start(std::size_t node);
   /// Nodes that start from now on keep so many copies. REQUIRES: no relays.
   void set_replicas(std::size_t replicas);
+  /// An embedded register goes to the first other node.
+  void take_register_from(std::size_t node, std::chrono::seconds patience) const;
   /// Removes all that a node has on disk. REQUIRES: it was killed.
   void wipe(std::size_t node) const;
   /// From now on what the node writes to files with `part` in their path fails with `error`; `mend_disk` ends it.

@@ -213,6 +213,45 @@ TEST_CASE("a member of the register dies with a primary, and the others go on") 
   end_and_check(load);
 }
 
+TEST_CASE("the node of an embedded register loses its disk, or the register, and no acknowledged write is lost") {
+  store_processes cluster{{.program = GLOCALD}};
+  cluster.await_whole(patience);
+  workload load{cluster, chosen()};
+  load.await_progress(500, patience);
+  cluster.kill(0);
+  cluster.wipe(0);
+  cluster.start(0);
+  cluster.await_whole(patience);
+  load.await_progress(500, patience);
+  cluster.take_register_from(0, patience);
+  load.await_progress(500, patience);
+  cluster.await_whole(patience);
+  // The register is at the second now.
+  cluster.kill(1);
+  cluster.take_register_from(1, patience);
+  cluster.await(patience, "slots have no primary", [&] { return cluster.primaries(0) + cluster.primaries(2) == 16; });
+  load.await_progress(500, patience);
+  cluster.start(1);
+  cluster.await_whole(patience);
+  end_and_check(load);
+}
+
+TEST_CASE("an etcd loses all it has, and the register is made anew in it") {
+  etcd_cluster etcd{1};
+  store_processes cluster{{.program = GLOCALD, .etcd = etcd.endpoints()}};
+  cluster.await_whole(patience);
+  workload load{cluster, chosen()};
+  load.await_progress(500, patience);
+  etcd.wipe();
+  // Its slots can only go on with the register.
+  const auto victim = busiest(cluster);
+  cluster.kill(victim);
+  cluster.start(victim);
+  cluster.await_whole(patience);
+  load.await_progress(500, patience);
+  end_and_check(load);
+}
+
 TEST_CASE("what was acknowledged is there after all nodes died at once") {
   store_processes cluster{{.program = GLOCALD}};
   cluster.await_whole(patience);

@@ -97,7 +97,6 @@ class Churn:
         nodes += [{"name": name, "roles": ["store", "mano", "lisp"], "control": f"10.255.0.{n}:7400"} for n, name in enumerate(STORES, 21)]
         store = dice.choice(({"slots": 8}, {"slots": 8, "register": {"etcd": "local"}}, {"backend": "etcd"}))
         self.has_own_store = "backend" not in store
-        self.wipeable = STORES if "register" in store else STORES[1:]  # the first keeps the embedded register
         self.file = self.write("churn.yaml", {
             "cluster": CLUSTER, "management": "10.255.0.0/24", "underlay": underlay, "nodes": nodes, "security": {"tls": "on" if seed % 2 else "off"},
             "lisp": {"sites": [{"name": "site", "tenant": tenant, "prefixes": prefixes_of(self.in_site), "keys": [{"secret": "word"}]}] if self.in_site else []},
@@ -196,7 +195,7 @@ class Churn:
 
     def wipe_store(self):
         """a store node loses its disk"""
-        node = self.dice.choice(self.wipeable)
+        node = self.dice.choice(STORES)
         if not self.has_own_store:
             return "not on etcd"
         eventually(lambda: glocal("store", "status", check=False).returncode == 0, "all slots have their copies", 60)

@@ -1,0 +1,328 @@
+// A register that loses what it said, or leaves its node: no row is lost, and no slot begins anew.
+
+#include "actors/store/resized_cluster_test.hpp"
+
+#include <array>
+#include <cstdlib>
+
+using namespace glocal;
+using namespace glocal::actors;
+using Catch::Contains;
+
+namespace {
+
+#ifdef __SANITIZE_ADDRESS__
+constexpr unsigned long register_stories = 2;
+#else
+constexpr unsigned long register_stories = 30;
+#endif
+
+struct registered_cluster : resized_cluster {
+  explicit registered_cluster(store_size first, register_kind where = register_kind::embedded,
+                              std::optional<std::uint64_t> seed = std::nullopt)
+      : resized_cluster{first, seed, where} {}
+
+  /// What all nodes that run say under `key`; REQUIREs that they agree.
+  [[nodiscard]] std::string agreed(const std::string& key) {
+    const auto all = states("store register", key);
+    INFO(key << ": " << Catch::Detail::stringify(all));
+    REQUIRE(std::ranges::count(all, all.front()) == std::ssize(all));
+    return all.front();
+  }
+  [[nodiscard]] int host() { return std::stoi(agreed("host").substr(1)); }
+  void replace_disks(int node, std::chrono::milliseconds takes) {
+    switch_off(node);
+    hosts.at(name_of(node)).wipe();
+    sim.advance(takes);
+    switch_on(node);
+  }
+  void restart_all() {
+    for (int node = size.first; node <= size.nodes; ++node)
+      switch_off(node);
+    for (int node = size.first; node <= size.nodes; ++node)
+      switch_on(node);
+  }
+  /// Rows may be out of reach, but none is said not to be there, or to be as it was before.
+  void check_tells_no_lie() {
+    for (const auto& [key, value] : load.told)
+      user->execute({store::get_op{store::table::paths, key}}, [key = key, value = value](const auto& results) {
+        INFO(key);
+        CHECK((!results || (results->front().found && results->front().found->value == value)));
+      });
+    sim.advance(deadline + 1s);
+  }
+};
+
+/// Takes the register away in every way there is, with replicas that lag and writes under way, and has nodes die while
+/// it is made anew.
+class register_story : seeded_story {
+public:
+  explicit register_story(unsigned seed)
+      : seeded_story{seed}, cluster_{{2 + up_to(3), static_cast<std::size_t>(1 + up_to(2))},
+                                     seed % 3 == 0 ? register_kind::shared : register_kind::embedded,
+                                     seed} {
+    tell("{} copies on {} nodes", cluster_.size.copies, cluster_.size.nodes);
+  }
+
+  void play(int steps) {
+    static constexpr std::array of_embedded{&register_story::wipe_host, &register_story::move,
+                                            &register_story::lose_host, &register_story::cut_host_off};
+    for (; steps > 0; --steps) {
+      const auto host = cluster_.is_embedded ? cluster_.host() : 0;
+      leave_behind(host);
+      (this->*(cluster_.is_embedded ? pick(of_embedded) : &register_story::empty))(host);
+      for (int deaths = up_to(3); deaths > 1; --deaths)
+        interrupt();
+      cluster_.check_tells_no_lie();
+      cluster_.check_settles();
+      for (const auto& key : std::exchange(*acknowledged_, {})) {
+        INFO(key);
+        REQUIRE(cluster_.value(store::table::user, key) == "there");
+      }
+    }
+  }
+
+private:
+  /// Nobody waits for the answers.
+  void write_for(std::chrono::milliseconds time) {
+    for (; time > 0ms; time -= 50ms) {
+      for (int i = 0; i < 4; ++i) {
+        const auto key = "meanwhile" + std::to_string(++written_);
+        cluster_.user->execute({store::put_op{store::table::user, key, "there"}},
+                               [key, acknowledged = acknowledged_](const auto& results) {
+                                 if (results && results->front().ok())
+                                   acknowledged->push_back(key);
+                               });
+      }
+      cluster_.sim.advance(std::min(time, 50ms));
+    }
+  }
+  void write_up_to(int most_ms) { write_for(std::chrono::milliseconds{up_to(most_ms)}); }
+  /// It is back, and has not caught up.
+  void leave_behind(int host) {
+    const auto node = up_to(cluster_.size.nodes);
+    if (node == host)
+      return;
+    tell("s{} lags", node);
+    cluster_.cut_off(node);
+    write_up_to(4000);
+    cluster_.cut_off(node, false);
+  }
+  void interrupt() {
+    write_up_to(1000);
+    const auto node = up_to(cluster_.size.nodes + 1);
+    tell("{} restarts", node > cluster_.size.nodes ? "each" : resized_cluster::name_of(node));
+    if (node > cluster_.size.nodes)
+      return cluster_.restart_all();
+    cluster_.switch_off(node);
+    write_up_to(1500);
+    cluster_.switch_on(node);
+  }
+  /// It is refused until the one that lagged is connected again.
+  void take_register_from(int host) {
+    for (int tries = 0; !cluster_.take_register_from(host); ++tries) {
+      REQUIRE(tries < 20);
+      write_for(500ms);
+    }
+  }
+
+  void empty(int) {
+    tell("the register is emptied");
+    cluster_.registers->current.clear();
+  }
+  void wipe_host(int host) {
+    tell("s{} gets new disks", host);
+    cluster_.replace_disks(host, std::chrono::milliseconds{up_to(3000)});
+  }
+  void move(int host) {
+    tell("the register leaves s{}", host);
+    take_register_from(host);
+    write_for(1ms);
+  }
+  void lose_host(int host) {
+    tell("s{} dies, and is given up", host);
+    cluster_.switch_off(host);
+    write_up_to(3000);
+    take_register_from(host);
+    write_up_to(3000);
+    cluster_.switch_on(host);
+  }
+  void cut_host_off(int host) {
+    tell("s{} is cut off, and is given up", host);
+    cluster_.cut_off(host);
+    write_up_to(6000);
+    take_register_from(host);
+    write_up_to(3000);
+    cluster_.cut_off(host, false);
+  }
+
+  registered_cluster cluster_;
+  std::shared_ptr<std::vector<std::string>> acknowledged_ = std::make_shared<std::vector<std::string>>();
+  int written_ = 0;
+};
+
+} // namespace
+
+TEST_CASE("the node of an embedded register gets new disks, and no row is lost") {
+  const auto [nodes, copies] = GENERATE(table<int, std::size_t>({{3, 3}, {2, 2}, {5, 3}}));
+  const bool others_restart = GENERATE(false, true);
+  INFO(copies << " copies on " << nodes << " nodes; the others restart: " << others_restart);
+  registered_cluster cluster{{nodes, copies}};
+  cluster.replace_disks(1, 2s);
+  if (others_restart)
+    cluster.restart_all();
+  cluster.check_tells_no_lie();
+  cluster.check_settles();
+  CHECK(cluster.agreed("generation") == "1");
+  CHECK(cluster.agreed("fault").empty());
+  cluster.restart_all();
+  cluster.check_settles();
+  CHECK(cluster.agreed("generation") == "1");
+}
+
+TEST_CASE("a register that is emptied, or set back, is made anew") {
+  registered_cluster cluster{{3, 3}, register_kind::shared};
+  auto earlier = cluster.registers->current;
+  cluster.restart_all();
+  cluster.check_settles();
+  if (GENERATE(true, false))
+    earlier.clear();
+  cluster.registers->current = earlier;
+  cluster.check_tells_no_lie();
+  cluster.check_settles();
+  CHECK(cluster.agreed("generation") == "1");
+}
+
+TEST_CASE("a register that is lost waits for a node that is away, says so, and slots go on meanwhile") {
+  registered_cluster cluster{{3, 3}, register_kind::shared};
+  cluster.switch_off(3);
+  cluster.sim.advance(10s);
+  cluster.registers->current.clear();
+  cluster.sim.advance(10s);
+  CHECK_THAT(cluster.agreed("fault"), Contains("has lost what it said") && Contains("waits for s3"));
+  for (int i = 0; i < 60; ++i)
+    cluster.load.write();
+  CHECK(cluster.load.unknown == 0);
+  cluster.switch_on(3);
+  cluster.check_settles();
+  CHECK(cluster.agreed("fault").empty());
+}
+
+TEST_CASE("a slot whose only copy went with the register does not begin anew") {
+  registered_cluster cluster{{3, 1}};
+  cluster.replace_disks(1, 1s);
+  cluster.sim.advance(10s);
+  cluster.check_tells_no_lie();
+  CHECK_FALSE(cluster.op(store::get_op{store::table::user, cluster.key_at("s1", store::table::user)}));
+  CHECK(cluster.op(store::put_op{store::table::user, cluster.key_at("s2", store::table::user), ""}));
+  CHECK_THAT(Catch::Detail::stringify(cluster.states("store register", "fault")), Contains("only a backup has them"));
+}
+
+TEST_CASE("an embedded register stays where it is when a node with an earlier name joins") {
+  registered_cluster cluster{{3, 3}};
+  cluster.roll_out({3, 3, 0}, 3s);
+  cluster.check_settles();
+  CHECK(cluster.copies()["s0"] > 0);
+  CHECK(cluster.host() == 1);
+  CHECK(cluster.agreed("generation") == "0");
+}
+
+TEST_CASE("the node of an embedded register is drained, and leaves the cluster file") {
+  registered_cluster cluster{{4, 3}};
+  const bool is_dead = GENERATE(false, true);
+  if (is_dead) {
+    cluster.switch_off(1);
+    cluster.sim.advance(10s);
+    CHECK_THAT(cluster.agreed("fault"), Contains("glocal store drain s1 --register-only"));
+  }
+  REQUIRE(cluster.drain(1));
+  cluster.await_settled([&] { cluster.load.write(); });
+  CHECK(cluster.load.unknown == 0);
+  cluster.roll_out({4, 3, 2}, 3s);
+  cluster.check_settles();
+  CHECK(cluster.host() == 2);
+}
+
+TEST_CASE("an embedded register is taken from a node that has left the cluster file already") {
+  registered_cluster cluster{{3, 3}};
+  cluster.roll_out({4, 3, 2}, 1s);
+  cluster.check_tells_no_lie();
+  CHECK_FALSE(cluster.drain(9));
+  REQUIRE(cluster.drain(1));
+  cluster.check_settles();
+}
+
+TEST_CASE("two nodes of three go on without the third and its register, when they are told to") {
+  registered_cluster cluster{{3, 3}};
+  cluster.cut_off(1);
+  cluster.sim.advance(10s);
+  cluster.kill("s1"); // it goes on alone, with entries that nobody else will ever have
+  cluster.start("s1");
+  cluster.sim.advance(10s);
+  CHECK_FALSE(cluster.drain(1));
+  REQUIRE(cluster.take_register_from(1));
+  for (int i = 0; i < 60; ++i)
+    cluster.load.write();
+  CHECK(cluster.load.unknown == 0);
+  cluster.cut_off(1, false);
+  cluster.check_settles();
+  CHECK(cluster.host() == 2);
+}
+
+TEST_CASE("who has seen a change that only the node which is given up had, takes no other for it") {
+  registered_cluster cluster{{3, 3}};
+  const auto key = cluster.key_at("s1", store::table::user);
+  store::contract_copy copy;
+  (void)cluster.user->watch(store::table::user, "", [&copy](const store::watch_event& event) { copy.apply(event); });
+  cluster.sim.advance(2s);
+  cluster.sim.network().partition({{"e1", "s1"}, {"s2", "s3"}});
+  CHECK_FALSE(cluster.op(store::put_op{store::table::user, key, "alone"}));
+  cluster.sim.advance(10s);
+  const auto alone = cluster.op(store::get_op{store::table::user, key});
+  REQUIRE((alone && alone->found && copy.rows[key] == "alone"));
+  cluster.switch_off(1);
+  cluster.sim.advance(2s);
+  REQUIRE(cluster.take_register_from(1));
+  cluster.sim.advance(5s);
+  CHECK(copy.rows.empty());
+  REQUIRE(cluster.op(store::put_op{store::table::user, key, "together"}));
+  const auto stale = cluster.op(store::compare_and_set_op{store::table::user, key, "wrong", alone->found->version});
+  CHECK(stale->code == store::op_code::conflict);
+  cluster.sim.advance(1s);
+  CHECK(copy.rows[key] == "together");
+}
+
+TEST_CASE("an embedded register does not move where that could lose rows, or would stop all slots") {
+  const auto [copies, why] = GENERATE(table<std::size_t, std::string>(
+      {{3, "start s3"}, {3, "start s3, or take"}, {1, "the only copies of its slots"}}));
+  registered_cluster cluster{{5, copies}};
+  if (why == "start s3") {
+    cluster.hosts.at("s3").disks.set_broken(true);
+    for (int i = 0; i < 60; ++i)
+      cluster.load.write();
+  } else {
+    cluster.switch_off(copies == 1 ? 1 : 3);
+  }
+  cluster.sim.advance(5s);
+  CHECK_THAT(cluster.ask_to({"s1"}).why, Contains(why));
+  CHECK(cluster.agreed("generation") == "0");
+}
+
+TEST_CASE("directories from before there were generations keep their register, one node after the other") {
+  registered_cluster cluster{{3, 3}};
+  cluster.switch_off(3);
+  cluster.sim.advance(5s);
+  cluster.switch_off(2);
+  cluster.hosts.at("s2").disks.state->generation.clear();
+  cluster.hosts.at("s1").transport.directory->clear(); // answers no roll call
+  cluster.switch_on(2);
+  cluster.sim.advance(1s);
+  CHECK(cluster.host() == 1);
+}
+
+TEST_CASE("whatever befalls the register, the store comes back and has lost nothing") {
+  const auto* given = std::getenv("GLOCAL_SEED");
+  const auto seed = given != nullptr ? std::strtoul(given, nullptr, 10) : GENERATE(range(1UL, register_stories + 1));
+  INFO("replay: GLOCAL_SEED=" << seed << " actors_store_test \"whatever befalls the register*\"");
+  register_story{static_cast<unsigned>(seed)}.play(3);
+}

@@ -1,0 +1,86 @@
+#pragma once
+// How a configuration register is made anew from the replicas: when it has lost what it said, or has to leave its node.
+// Pure values and functions; actors/store/register_actor.hpp drives them.
+//
+// Each register of a cluster's life is a generation, with epochs of its own above all earlier ones. A node enters one
+// durably, and its replicas say nothing until that register has a view for them. So when all nodes have entered it, no
+// log grows any more, and of each slot the log that ends latest has all that was committed (the election restriction of
+// Raft, Ongaro and Ousterhout 2014, section 5.4.1). One node's disk may be missing: an acknowledged write is on two.
+
+#include "base/bytes.hpp"
+#include "base/expected.hpp"
+#include "store/replica_types.hpp"
+
+#include <map>
+#include <optional>
+#include <vector>
+
+namespace glocal::store {
+
+[[nodiscard]] constexpr std::uint32_t generation_of(epoch_number epoch) noexcept {
+  return static_cast<std::uint32_t>(epoch >> 32);
+}
+/// Revisions of a generation are above this. The disk that is missing may have had changes that it committed alone,
+/// and that were never acknowledged: who has seen their revisions must not take others for them.
+[[nodiscard]] constexpr revision revision_floor(std::uint32_t generation) noexcept {
+  return revision{generation} << 40;
+}
+inline constexpr std::uint32_t most_generations = 1 << 22;
+
+/// Of two, the greater one holds.
+struct register_generation {
+  /// 0: the one that the cluster began with.
+  std::uint32_t number = 0;
+  /// Of an embedded register; else empty.
+  node_name host{};
+  /// The host before, where that did not answer: nobody waits for its copies.
+  node_name given_up{};
+
+  auto operator<=>(const register_generation&) const = default;
+  [[nodiscard]] constexpr epoch_number first_epoch() const noexcept { return (epoch_number{number} << 32) + 1; }
+  [[nodiscard]] constexpr bool has(epoch_number epoch) const noexcept {
+    return epoch >= first_epoch() && generation_of(epoch) == number;
+  }
+};
+
+/// What a node has of a slot.
+struct slot_copy {
+  slot_id slot = 0;
+  std::uint64_t incarnation = 0;
+  /// Of its log, all of which is durable; or, with index 0, a later epoch that the register has told it of.
+  log_position end{};
+
+  bool operator==(const slot_copy&) const = default;
+};
+
+/// A store node to all others. Whichever of two has the earlier generation, or none yet, enters that of the other.
+struct roll_call {
+  std::optional<register_generation> generation{};
+  std::vector<slot_id> slots{};
+
+  bool operator==(const roll_call&) const = default;
+};
+struct roll_answer {
+  std::optional<register_generation> generation{};
+  /// Of the slots that were asked for, those that it has anything of. None: it has not entered that generation yet.
+  std::optional<std::vector<slot_copy>> copies{};
+
+  bool operator==(const roll_answer&) const = default;
+};
+using roll = std::map<node_name, roll_answer>;
+
+/// For each slot that a node has anything of, its first view in `generation`: all whose logs end latest, led by one of
+/// them that is the same whoever asks. None where the generation has begun it already. Cost: O(copies).
+/// REQUIRES: `answers` are those of all store nodes but the one that is given up.
+[[nodiscard]] std::map<slot_id, std::optional<slot_view>> first_views(const register_generation& generation,
+                                                                      const roll& answers);
+
+// register_generation_codec.cpp; errors as in replica_codec.hpp.
+[[nodiscard]] bytes encode(const register_generation& value);
+[[nodiscard]] bytes encode(const roll_call& value);
+[[nodiscard]] bytes encode(const roll_answer& value);
+[[nodiscard]] expected<register_generation, store_error> decode_register_generation(byte_view in);
+[[nodiscard]] expected<roll_call, store_error> decode_roll_call(byte_view in);
+[[nodiscard]] expected<roll_answer, store_error> decode_roll_answer(byte_view in);
+
+} // namespace glocal::store
