@@ -142,6 +142,7 @@ struct Placement {
   evening @2 :Bool;
   slots   @3 :List(List(UInt16));
   moves   @4 :List(Move);
+  storeId @5 :UInt64;
 
   struct Move {
     slot @0 :UInt16;

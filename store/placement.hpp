@@ -45,6 +45,8 @@ struct placement {
   std::vector<copy_list> slots;
   /// Under way, ascending by slot.
   std::vector<slot_move> moves;
+  /// Drawn with the first decision: a store that has begun again with empty disks has another.
+  std::uint64_t store_id = 0;
 
   bool operator==(const placement&) const = default;
   [[nodiscard]] bool is_drained(const node_name& node) const;

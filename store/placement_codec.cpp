@@ -61,6 +61,7 @@ bytes encode(const placement& value) {
     nodes.set(place, data_of(name));
   names.fill(root.initDrained(static_cast<unsigned>(value.drained.size())), value.drained);
   root.setEvening(value.evening);
+  root.setStoreId(value.store_id);
   auto slots = root.initSlots(static_cast<unsigned>(value.slots.size()));
   for (unsigned slot = 0; slot < slots.size(); ++slot)
     names.fill(slots.init(slot, static_cast<unsigned>(value.slots[slot].size())), value.slots[slot]);
@@ -87,6 +88,7 @@ expected<placement, store_error> decode_placement(byte_view in) {
     out.drained = read(root.getDrained(), names);
     check(std::ranges::is_sorted(out.drained));
     out.evening = root.getEvening();
+    out.store_id = root.getStoreId();
     for (const auto copies : root.getSlots()) {
       out.slots.push_back(read(copies, names));
       check(!out.slots.back().empty());

@@ -5,6 +5,7 @@
 #include "store/slots.hpp"
 
 #include <algorithm>
+#include <random>
 #include <utility>
 
 namespace glocal::actors {
@@ -184,9 +185,12 @@ void placement_actor::decide(const views& known) {
   const auto seen = sight(known);
   if (!now_) {
     // Who holds a slot must be known of all, else the first decision would move what it does not know.
-    if (std::ranges::all_of(known, [](const auto& view) { return view.has_value(); }))
-      propose(store::first_placement(seen), [](bool) {});
-    return;
+    if (!std::ranges::all_of(known, [](const auto& view) { return view.has_value(); }))
+      return;
+    auto first = store::first_placement(seen);
+    std::random_device random;
+    first.store_id = std::uint64_t{random()} << 32 | random();
+    return propose(first, [](bool) {});
   }
   if (const auto next = store::next_placement(*now_, seen))
     propose(*next, [](bool) {});

@@ -99,15 +99,18 @@ caf::behavior store_client::make_behavior() {
           if (auto events = store::decode_watch_events(message.view()))
             return watches_.on_events(from, std::move(*events));
         } else if (static_cast<frame_kind>(message.kind) == frame_kind::watch_progress) {
+          identify_store();
           if (const auto progress = store::decode_watch_progress(message.view()))
             return watches_.on_progress(from, *progress);
         }
         note_error("a malformed frame of kind " + std::to_string(message.kind) + " from " + from);
       },
       [this](runtime::peer_up_atom, const std::string& node) {
-        for (std::size_t i = 0; i < lanes_.size(); ++i)
-          if (settings_.ring->nodes()[i].name == node)
-            lanes_[i].failed.reset();
+        if (const auto lane = index_of(node)) {
+          lanes_[*lane].failed.reset();
+          doubts_store_ = true;
+          identify_store();
+        }
         wake_flush();
         watches_.on_peer_up(node);
       },

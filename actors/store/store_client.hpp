@@ -7,6 +7,10 @@
 // asks one of its nodes after the other until the caller's deadline, and now and then one that should not have it:
 // slots may all have moved since.
 //
+// It reads the placement also when a store node connects, and ends with an error if that is of another store: all that
+// its callers have published is gone then, and the revisions they know would hide every change. They start again with
+// it.
+//
 // Register it under store_client_name. Bounded: beyond `max_open_operations` callers get overloaded at once.
 // Retries: a request that may or may not have happened is repeated; what a conditional write reports then, see
 // store/repeated_write.hpp. A plain put or erase may happen twice so, and a put-if-absent whose row was erased in
@@ -180,6 +184,8 @@ private:
   [[nodiscard]] std::optional<std::size_t> index_of(const store::node_name& name) const;
   /// Reads where slots are, unless it has just done so.
   void refresh_placement();
+  /// Reads it until the store has one.
+  void identify_store();
   void learn_placement(const store::entry& row);
   [[nodiscard]] bool fresh(store::lease_id lease) const;
   void finish(item&& one, store::op_result result, std::size_t node);
@@ -223,6 +229,9 @@ private:
   request_round round_{lanes_.size()};
   store::revision placement_ = 0;
   bool refreshing_ = false;
+  std::optional<std::uint64_t> store_id_;
+  /// A store node has connected since the last read of the placement began that found it; the next one is on its way.
+  bool doubts_store_ = false, identifies_ = false;
   std::optional<store::timestamp> refreshed_;
   std::map<store::lease_id, known_lease> leases_;
   /// All there ever were at once, and those of them that nobody needs now.

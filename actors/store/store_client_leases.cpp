@@ -127,6 +127,8 @@ void store_client::settle(lease_call& lease) {
   else if (reply && lease.action == store::lease_action::grant)
     leases_[id] = {lease.ttl, lease.sent};
   lease.promise.deliver(messages::leased{reply});
+  if (reply)
+    identify_store();
 }
 
 /// The node was started, or became primary, after the lease was granted.

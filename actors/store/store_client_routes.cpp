@@ -4,6 +4,8 @@
 #include "actors/store/store_client.hpp"
 #include "store/placement.hpp"
 
+#include <caf/sec.hpp>
+
 #include <algorithm>
 #include <utility>
 
@@ -97,24 +99,42 @@ void store_client::refresh_placement() {
     return;
   refreshing_ = true;
   refreshed_ = now();
+  const bool doubted = std::exchange(doubts_store_, false);
   const auto patience = 4 * settings_.attempt_timeout;
   request(caf::actor_cast<caf::actor>(this), caf::infinite,
           messages::execute{{store::get_op{store::table::placement, std::string{store::placement_key}}}, patience})
       .then(
-          [this](const messages::executed& answer) {
+          [this, doubted](const messages::executed& answer) {
             refreshing_ = false;
             if (answer.reply && answer.reply->front().found)
               learn_placement(*answer.reply->front().found);
+            else
+              doubts_store_ |= doubted;
+            // A store that does not answer is asked again when it says something of a watch or a lease.
+            if (answer.reply)
+              identify_store();
           },
           [this](const caf::error&) { refreshing_ = false; });
 }
 
-void store_client::learn_placement(const store::entry& row) {
-  if (row.version <= placement_)
+void store_client::identify_store() {
+  if (!doubts_store_ || std::exchange(identifies_, true))
     return;
+  delayed_send(this, refresh_pause, messages::run{[this] {
+                 identifies_ = false;
+                 if (doubts_store_)
+                   refresh_placement();
+               }});
+}
+
+void store_client::learn_placement(const store::entry& row) {
   const auto placed = store::decode_placement({reinterpret_cast<const std::byte*>(row.value.data()), row.value.size()});
   if (!placed || placed->slots.size() != routes_.size())
     return note_error("the cluster's placement can't be read");
+  if (std::exchange(store_id_, placed->store_id).value_or(placed->store_id) != placed->store_id)
+    return quit(caf::make_error(caf::sec::runtime_error, "the store has begun again, with nothing of what it had"));
+  if (row.version <= placement_)
+    return;
   placement_ = row.version;
   for (store::slot_id slot = 0; slot < settings_.ring->slot_count(); ++slot) {
     std::vector<std::size_t> hosts;

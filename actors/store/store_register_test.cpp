@@ -308,6 +308,24 @@ TEST_CASE("an embedded register does not move where that could lose rows, or wou
   CHECK(cluster.agreed("generation") == "0");
 }
 
+TEST_CASE("a client ends when the store has begun again with empty disks, and not when it only has restarted") {
+  registered_cluster cluster{GENERATE(store_size{1, 1}, store_size{3, 3})};
+  const auto has_ended = std::make_shared<bool>(false);
+  cluster.client->attach_functor([has_ended] { *has_ended = true; });
+  cluster.sim.advance(2s);
+  cluster.restart_all();
+  cluster.check_settles();
+  CHECK_FALSE(*has_ended);
+  for (int node = 1; node <= cluster.size.nodes; ++node) {
+    cluster.switch_off(node);
+    cluster.hosts.at(resized_cluster::name_of(node)).wipe();
+  }
+  for (int node = 1; node <= cluster.size.nodes; ++node)
+    cluster.switch_on(node);
+  cluster.sim.advance(10s);
+  CHECK(*has_ended);
+}
+
 TEST_CASE("directories from before there were generations keep their register, one node after the other") {
   registered_cluster cluster{{3, 3}};
   cluster.switch_off(3);

@@ -199,7 +199,7 @@ class Churn:
         if not self.has_own_store:
             return "not on etcd"
         eventually(lambda: glocal("store", "status", check=False).returncode == 0, "all slots have their copies", 60)
-        return self.kill_without(node, f"{node}.store {node}.store-log")
+        return self.kill_without(node, f"{node}.store {node}.store-log {node}.store-register")
 
     def kill_stores(self):
         """all store nodes are killed at once"""
