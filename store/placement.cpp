@@ -86,7 +86,8 @@ public:
         continue; // nowhere to go yet
       // A primary that must go is followed by the member that leads least.
       if (!contains(next, slots_[slot].front()))
-        std::ranges::rotate(next, std::ranges::min_element(next, {}, [&](number node) { return nodes_[node].leads; }));
+        std::rotate(next.begin(), std::ranges::min_element(next, {}, [&](number node) { return nodes_[node].leads; }),
+                    next.end());
       put(slot, std::move(next));
     }
   }

@@ -206,9 +206,7 @@ private:
     const auto node = host_;
     const auto how = random_() % 3;
     if (how == 0) {
-      cluster_.kill(node);
-      cluster_.wipe(node);
-      cluster_.start(node);
+      cluster_.wipe_register_node(node, patience);
       return name(node) + " killed, its disk wiped with the register";
     }
     if (how == 1)

@@ -210,6 +210,18 @@ void store_processes::wipe(std::size_t node) const {
       std::filesystem::remove_all(entry.path());
 }
 
+void store_processes::wipe_register_node(std::size_t node, std::chrono::seconds patience) {
+  const auto generation_at = [this](std::size_t at) {
+    return std::stoul("0" + state(at, "generation", "store register"));
+  };
+  const auto before = generation_at(node);
+  kill(node);
+  wipe(node);
+  start(node);
+  for (std::size_t at = 0; at < size(); ++at)
+    await(patience, name(at) + " still has the register that is lost", [&] { return generation_at(at) > before; });
+}
+
 void store_processes::take_register_from(std::size_t node, std::chrono::seconds patience) const {
   const auto body = R"({"register_only": true, "node": ")" + name(node) + "\"}";
   await(patience, "the register stays at " + name(node),

@@ -66,6 +66,8 @@ public:
   void start(std::size_t node);
   /// Nodes that start from now on keep so many copies. REQUIRES: no relays.
   void set_replicas(std::size_t replicas);
+  /// As wipe() does, and starts it; returns when the register is made anew. REQUIRES: it has the embedded one.
+  void wipe_register_node(std::size_t node, std::chrono::seconds patience);
   /// An embedded register goes to the first other node.
   void take_register_from(std::size_t node, std::chrono::seconds patience) const;
   /// Removes all that a node has on disk. REQUIRES: it was killed.

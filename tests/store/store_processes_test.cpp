@@ -218,9 +218,7 @@ TEST_CASE("the node of an embedded register loses its disk, or the register, and
   cluster.await_whole(patience);
   workload load{cluster, chosen()};
   load.await_progress(500, patience);
-  cluster.kill(0);
-  cluster.wipe(0);
-  cluster.start(0);
+  cluster.wipe_register_node(0, patience);
   cluster.await_whole(patience);
   load.await_progress(500, patience);
   cluster.take_register_from(0, patience);
