@@ -28,6 +28,10 @@ port_id port_of(const flow_entry& entry, const path_program& path) noexcept {
   return left.vlan != 0 ? left.out_arm : no_port;
 }
 
+bool rewrites_here(const path_program& path) noexcept {
+  return std::ranges::any_of(path.hops, [](const path_hop& hop) { return hop.vlan != 0; });
+}
+
 } // namespace
 
 // --- Flows ----------------------------------------------------------------------------------------------------------
@@ -254,6 +258,14 @@ void edge_switch::install_by_eid(arrival& in, bool whatever_follows) noexcept {
   if (index != none && flows_[index].what == flow::kind::by_eid &&
       flows_[index].ends != ends_of(routes_of(tenant, flows_.about(index).forward))) {
     flows_.remove(index); // the other direction's source is to be checked again as well
+    index = none;
+  }
+  // The initiator's edge lets it pass now. Replies to its own address would go into a function that rewrites, and end
+  // there. On other paths they still arrive, and a packet that is merely late must not get them past their chain.
+  if (index != none && flows_[index].what == flow::kind::on_path && in.where.is_plain_overlay() &&
+      !flows_.about(index).owner && flows_.about(index).forward == tuple &&
+      rewrites_here(paths_[flows_[index].path_slot].program)) [[unlikely]] {
+    end_flow(index, removal::commanded);
     index = none;
   }
   if (index == none && (index = make_flow(flow::kind::by_eid, tenant, tuple)) != none) {

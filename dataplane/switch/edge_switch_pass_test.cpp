@@ -71,3 +71,16 @@ TEST_CASE("the replies of a connection that another edge let pass do so as well,
   }
   CHECK(it.sent().empty());
 }
+
+TEST_CASE("a connection that another edge has come to let pass leaves a function here that rewrites, and no other") {
+  const std::uint16_t tag = GENERATE(7, 0);
+  edge it;
+  it.order(set_path{{path, {{true, in_arm, out_arm, {}, tag}}}});
+  const auto request = packet_builder{}.ip("203.0.113.9", "10.1.0.7").tcp(40000, 80, tcp_flag::ack).build();
+  it.receive(under, from_overlay(request, at_step(path, 255)));
+  REQUIRE(it.sent_flows() == flows{"2 40000>80"});
+  it.receive(under, from_overlay(request, {}));
+  REQUIRE(it.sent_flows() == flows{"0 40000>80"});
+  it.receive(host, answer(40000, tcp_flag::ack));
+  CHECK(it.sent_flows() == flows{tag != 0 ? "1 80>40000" : "3 80>40000"});
+}
