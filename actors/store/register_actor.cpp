@@ -105,7 +105,7 @@ void register_actor::note_epoch(store::slot_id slot, store::epoch_number epoch) 
 
 void register_actor::on_exit() {
   register_.reset();
-  vacations_.clear();
+  move_requests_.clear();
   node_ = {};
 }
 

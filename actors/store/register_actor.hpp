@@ -52,14 +52,14 @@ private:
     std::uint64_t entry = 0;
     store::epoch_number known = 0;
   };
-  struct vacation {
+  struct move_request {
     store_messages::vacate_register asked;
     caf::response_promise promise;
   };
   struct roll_under_way {
     std::uint64_t entry = 0;
     std::vector<store::slot_id> slots;
-    std::vector<vacation> vacations;
+    std::vector<move_request> move_requests;
     store::roll answers{};
     std::size_t open = 0;
   };
@@ -115,7 +115,7 @@ private:
   std::set<store::slot_id> unregistered_, unheld_;
   /// First views that are being written.
   std::set<store::slot_id> registering_;
-  std::vector<vacation> vacations_;
+  std::vector<move_request> move_requests_;
   /// The others have not been told of this generation yet.
   bool has_news_ = false;
   /// A roll is under way; the pause after one lasts.

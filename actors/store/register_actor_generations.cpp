@@ -130,12 +130,12 @@ void register_actor::ask(const node_name& node, const std::vector<store::slot_id
 void register_actor::call_roll() {
   if (is_calling_ || is_resting_)
     return;
-  if (generation_ && !has_news_ && !is_lost_ && unregistered_.empty() && vacations_.empty())
+  if (generation_ && !has_news_ && !is_lost_ && unregistered_.empty() && move_requests_.empty())
     return fault_.clear();
   is_calling_ = true;
   has_news_ = false;
   const auto roll = std::make_shared<roll_under_way>(
-      roll_under_way{entries_, {unregistered_.begin(), unregistered_.end()}, std::exchange(vacations_, {})});
+      roll_under_way{entries_, {unregistered_.begin(), unregistered_.end()}, std::exchange(move_requests_, {})});
   unregistered_.clear();
   roll->open = settings_.ring->nodes().size();
   const auto note = [this, roll](const node_name& node, std::optional<store::roll_answer> answer) {
@@ -164,11 +164,11 @@ std::vector<node_name> register_actor::absent_from(const store::roll& answers) c
 void register_actor::conclude(roll_under_way& done) {
   rest();
   auto absent = absent_from(done.answers);
-  for (auto& each : done.vacations)
+  for (auto& each : done.move_requests)
     if (done.entry == entries_)
       each.promise.deliver(vacate(each.asked, absent));
     else
-      vacations_.push_back(std::move(each));
+      move_requests_.push_back(std::move(each));
   if (done.entry != entries_)
     return;
   const auto wait_for = [&](std::string_view what) {
@@ -255,7 +255,7 @@ caf::response_promise register_actor::on_vacate(messages::vacate_register& asked
     promise.deliver(messages::vacated{false, "this node does not know yet where the register is; try again"});
     return promise;
   }
-  vacations_.push_back({std::move(asked), promise});
+  move_requests_.push_back({std::move(asked), promise});
   hurry();
   return promise;
 }

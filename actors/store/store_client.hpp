@@ -7,9 +7,8 @@
 // asks one of its nodes after the other until the caller's deadline, and now and then one that should not have it:
 // slots may all have moved since.
 //
-// It reads the placement also when a store node connects, and ends with an error if that is of another store: all that
-// its callers have published is gone then, and the revisions they know would hide every change. They start again with
-// it.
+// It reads the placement also when a store node connects, and ends with an error if that is of another store, so that
+// its callers are restarted: all they have published is gone, and the revisions they know would hide every change.
 //
 // Register it under store_client_name. Bounded: beyond `max_open_operations` callers get overloaded at once.
 // Retries: a request that may or may not have happened is repeated; what a conditional write reports then, see
@@ -184,7 +183,7 @@ private:
   [[nodiscard]] std::optional<std::size_t> index_of(const store::node_name& name) const;
   /// Reads where slots are, unless it has just done so.
   void refresh_placement();
-  /// Reads it until the store has one.
+  /// Reads it after a pause, if the store is in doubt.
   void identify_store();
   void learn_placement(const store::entry& row);
   [[nodiscard]] bool fresh(store::lease_id lease) const;

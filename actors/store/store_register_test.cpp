@@ -326,7 +326,7 @@ TEST_CASE("a client ends when the store has begun again with empty disks, and no
   CHECK(*has_ended);
 }
 
-TEST_CASE("directories from before there were generations keep their register, one node after the other") {
+TEST_CASE("a directory from before there were generations knows its register though no other node answers") {
   registered_cluster cluster{{3, 3}};
   cluster.switch_off(3);
   cluster.sim.advance(5s);

@@ -32,7 +32,7 @@ struct store_processes_options {
   std::size_t slots = 16;
   /// Copies of each, as far as there are nodes.
   std::size_t replicas = 3;
-  /// Endpoints of an etcd that has the register; none: embedded at the first node.
+  /// Endpoints of an etcd that has the register; none: embedded, at the first node until it is taken from there.
   std::vector<std::string> etcd{};
   /// Links between nodes lead over relays, and can be cut.
   bool relays = false;
