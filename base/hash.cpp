@@ -1,6 +1,6 @@
 #include "base/hash.hpp"
 
-#include <random>
+#include "base/random.hpp"
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
@@ -12,10 +12,7 @@ std::uint64_t hash_bytes(const void* data, std::size_t size, std::uint64_t seed)
 }
 
 std::uint64_t private_hash_seed() noexcept {
-  static const std::uint64_t drawn = [] {
-    std::random_device source;
-    return std::uint64_t{source()} << 32 | source();
-  }();
+  static const std::uint64_t drawn = random_bits();
   return drawn;
 }
 

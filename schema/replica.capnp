@@ -97,6 +97,7 @@ struct View {
   epoch   @0 :UInt64;
   primary @1 :Member;
   members @2 :List(Member);
+  store   @3 :UInt64;   # as in Generation
 }
 
 # To the embedded configuration register.
@@ -122,6 +123,7 @@ struct Generation {
   number  @0 :UInt32;
   host    @1 :Data;
   givenUp @2 :Data;
+  store   @3 :UInt64;   # Unix time of its beginning << 32 | random bits; 0: it is older than this field
 }
 
 # A store node asks all others for their generation, and for what they have of some slots.

@@ -2,6 +2,9 @@
 
 #include "base/hash.hpp"
 
+#include <spdlog/fmt/chrono.h>
+#include <spdlog/fmt/fmt.h>
+
 #include <algorithm>
 
 namespace glocal::store {
@@ -25,6 +28,13 @@ slot_view view_of(slot_id slot, epoch_number epoch, std::vector<member> members)
   return {epoch, primary, std::move(members)};
 }
 
+std::map<store_id, std::vector<node_name>> nodes_by_store(const store_census& census) {
+  std::map<store_id, std::vector<node_name>> out;
+  for (const auto& [node, store] : census)
+    out[store].push_back(node);
+  return out;
+}
+
 } // namespace
 
 std::map<slot_id, std::optional<slot_view>> first_views(const register_generation& generation, const roll& answers) {
@@ -42,6 +52,38 @@ std::map<slot_id, std::optional<slot_view>> first_views(const register_generatio
     if (auto& view = out[slot]; latest.end.epoch < generation.first_epoch())
       view = view_of(slot, generation.first_epoch(), std::move(latest.holders));
   return out;
+}
+
+store_id make_store_id(std::chrono::system_clock::time_point begun, std::uint64_t random) noexcept {
+  return static_cast<store_id>(std::chrono::system_clock::to_time_t(begun)) << 32 | (random & 0xffff'ffff);
+}
+
+std::string describe_store(store_id store) {
+  if (store == 0)
+    return "begun by an earlier version";
+  return fmt::format("begun {:%F %T} UTC", fmt::gmtime(static_cast<std::time_t>(store >> 32)));
+}
+
+std::optional<store_id> prevailing_store(const store_census& census) {
+  std::optional<store_id> out;
+  std::size_t most = 0;
+  for (const auto& [store, nodes] : nodes_by_store(census)) {
+    if (nodes.size() >= most)
+      out = nodes.size() > most ? std::optional{store} : std::nullopt;
+    most = std::max(most, nodes.size());
+  }
+  return out;
+}
+
+std::string describe_discord(const store_census& census) {
+  std::vector<std::string> stores;
+  for (const auto& [store, nodes] : nodes_by_store(census))
+    stores.push_back(fmt::format("one {} at {}", describe_store(store), fmt::join(nodes, ", ")));
+  if (stores.size() < 2)
+    return {};
+  return fmt::format("the nodes have directories of different stores: {}. Only the store that most have is served; "
+                     "start the nodes of the wrong one with empty data directories",
+                     fmt::join(stores, " and "));
 }
 
 } // namespace glocal::store

@@ -6,13 +6,17 @@
 // durably, and its replicas say nothing until that register has a view for them. So when all nodes have entered it, no
 // log grows any more, and of each slot the log that ends latest has all that was committed (the election restriction of
 // Raft, Ongaro and Ousterhout 2014, section 5.4.1). One node's disk may be missing: an acknowledged write is on two.
+//
+// That holds of one store. Epochs and indexes of two say nothing of each other, so each generation names its store.
 
 #include "base/bytes.hpp"
 #include "base/expected.hpp"
 #include "store/replica_types.hpp"
 
+#include <chrono>
 #include <map>
 #include <optional>
+#include <string>
 #include <vector>
 
 namespace glocal::store {
@@ -27,7 +31,7 @@ namespace glocal::store {
 }
 inline constexpr std::uint32_t most_generations = 1 << 22;
 
-/// Of two, the greater one holds.
+/// Of two of the same store, the greater one holds.
 struct register_generation {
   /// 0: the one that the cluster began with.
   std::uint32_t number = 0;
@@ -35,6 +39,8 @@ struct register_generation {
   node_name host{};
   /// The host before, where that did not answer: nobody waits for its copies.
   node_name given_up{};
+  /// Drawn by the node that begins the store. 0: it was begun by a version that drew none.
+  store_id store = 0;
 
   auto operator<=>(const register_generation&) const = default;
   [[nodiscard]] constexpr epoch_number first_epoch() const noexcept { return (epoch_number{number} << 32) + 1; }
@@ -53,7 +59,7 @@ struct slot_copy {
   bool operator==(const slot_copy&) const = default;
 };
 
-/// A store node to all others. Whichever of two has the earlier generation, or none yet, enters that of the other.
+/// A store node to all others. Whichever of two has the earlier generation of a store enters that of the other.
 struct roll_call {
   std::optional<register_generation> generation{};
   std::vector<slot_id> slots{};
@@ -74,6 +80,18 @@ using roll = std::map<node_name, roll_answer>;
 /// REQUIRES: `answers` are those of all store nodes but the one that is given up.
 [[nodiscard]] std::map<slot_id, std::optional<slot_view>> first_views(const register_generation& generation,
                                                                       const roll& answers);
+
+/// It has the time in it, by which an operator can tell which store is meant.
+[[nodiscard]] store_id make_store_id(std::chrono::system_clock::time_point begun, std::uint64_t random) noexcept;
+/// "begun 2026-12-31 08:15:00 UTC"
+[[nodiscard]] std::string describe_store(store_id store);
+
+/// Whose directory each node has.
+using store_census = std::map<node_name, store_id>;
+/// The store that more nodes have than any other, if there is one.
+[[nodiscard]] std::optional<store_id> prevailing_store(const store_census& census);
+/// For the operator: who has which, and what to do. Empty where all have the same.
+[[nodiscard]] std::string describe_discord(const store_census& census);
 
 // register_generation_codec.cpp; errors as in replica_codec.hpp.
 [[nodiscard]] bytes encode(const register_generation& value);

@@ -13,12 +13,14 @@ void fill(wire::Generation::Builder out, const register_generation& value) {
   out.setNumber(value.number);
   out.setHost(data_of(value.host));
   out.setGivenUp(data_of(value.given_up));
+  out.setStore(value.store);
 }
 
 register_generation read_generation(wire::Generation::Reader in) {
   if (in.getNumber() > most_generations)
     throw refused{store_error::too_large};
-  return {in.getNumber(), text(in.getHost(), limits::node_name_bytes), text(in.getGivenUp(), limits::node_name_bytes)};
+  return {in.getNumber(), text(in.getHost(), limits::node_name_bytes), text(in.getGivenUp(), limits::node_name_bytes),
+          in.getStore()};
 }
 
 template <class Reader>

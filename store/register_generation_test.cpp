@@ -58,8 +58,23 @@ TEST_CASE("equal logs share the lead of slots, and make no view larger than a re
   CHECK(leaders.size() > 10);
 }
 
+TEST_CASE("of several stores the one prevails that most nodes have") {
+  CHECK_FALSE(prevailing_store({}));
+  CHECK(prevailing_store({{"a", 0}}) == 0);
+  CHECK(prevailing_store({{"a", 1}, {"b", 2}, {"c", 3}, {"d", 3}}) == 3);
+  CHECK(prevailing_store({{"a", 1}, {"b", 1}, {"c", 2}}) == 1);
+  CHECK_FALSE(prevailing_store({{"a", 1}, {"b", 1}, {"c", 2}, {"d", 2}, {"e", 3}}));
+}
+
+TEST_CASE("the operator is told who has which store, and when each was begun") {
+  const auto store = make_store_id(std::chrono::system_clock::from_time_t(1'798'704'900), ~std::uint64_t{0});
+  CHECK(describe_discord({{"a", store}, {"b", store}}).empty());
+  CHECK_THAT(describe_discord({{"a", store}, {"b", 0}, {"c", store}}),
+             Catch::Contains("one begun by an earlier version at b and one begun 2026-12-31 08:15:00 UTC at a, c."));
+}
+
 TEST_CASE("a roll call and its answer are read as they were written") {
-  const register_generation generation{2, "s2", "s1"};
+  const register_generation generation{2, "s2", "s1", 99};
   CHECK(*decode_register_generation(encode(generation)) == generation);
   for (const auto& call : {roll_call{}, roll_call{register_generation{}}, roll_call{generation, {1, 7}}})
     CHECK(*decode_roll_call(encode(call)) == call);

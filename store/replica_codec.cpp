@@ -30,6 +30,7 @@ void fill(wire::Position::Builder out, const log_position& value) {
 
 void fill(wire::View::Builder out, const slot_view& value) {
   out.setEpoch(value.epoch);
+  out.setStore(value.store);
   fill(out.initPrimary(), value.primary);
   auto list = out.initMembers(static_cast<unsigned>(value.members.size()));
   for (unsigned i = 0; i < list.size(); ++i)
@@ -151,7 +152,7 @@ member read_member(wire::Member::Reader in) {
 }
 
 slot_view read_view(wire::View::Reader in) {
-  slot_view out{in.getEpoch(), read_member(in.getPrimary()), {}};
+  slot_view out{in.getEpoch(), read_member(in.getPrimary()), {}, in.getStore()};
   const auto list = in.getMembers();
   out.members.reserve(read_size(list, limits::view_members));
   for (const auto who : list)

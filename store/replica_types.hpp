@@ -24,12 +24,17 @@ struct member {
   auto operator<=>(const member&) const = default;
 };
 
+/// Tells a store from one that its cluster had before all disks were emptied (register_generation.hpp).
+using store_id = std::uint64_t;
+
 /// Who holds a slot. Value of the configuration register.
 struct slot_view {
   epoch_number epoch = 0;
   member primary;
   /// Ascending, with the primary.
   std::vector<member> members;
+  /// Only in the register and on the way there: replicas see 0.
+  store_id store = 0;
 
   bool operator==(const slot_view&) const = default;
   [[nodiscard]] bool has(const member& who) const noexcept;

@@ -109,10 +109,10 @@ caf::result<runtime::wire_message> embedded_register_server::answer(const runtim
     return runtime::make_error(runtime::transport_errc::malformed);
   if (!engine_ && broken_.empty())
     if (const auto loaded = load(); !loaded) {
-      broken_ = loaded.error();
-      spdlog::critical("the embedded register can't be opened: {}. Drain this node; or stop it, remove the register's "
-                       "directory and start it, and the register is made anew",
-                       broken_);
+      broken_ = fmt::format("the register at {0} can't be opened: {1}. Drain {0}; or start it without its directory "
+                            "{0}.store-register, and the register is made anew",
+                            transport_.node, loaded.error());
+      spdlog::critical("{}", broken_);
       note_error(broken_);
     }
   if (!engine_)
@@ -142,8 +142,8 @@ void embedded_register_server::sync() {
     writes.push_back(write_of(slot, value));
   const auto written = engine_->write(writes, true);
   if (!written) {
-    broken_ = written.error().message;
-    spdlog::critical("the embedded register is out until this node is restarted: {}", broken_);
+    broken_ = fmt::format("the register is out until {} is restarted: {}", transport_.node, written.error().message);
+    spdlog::critical("{}", broken_);
     note_error(broken_);
     unsynced_.clear();
   }
@@ -164,9 +164,7 @@ void embedded_register_server::on_exit() {
 }
 
 runtime::state_entries embedded_register_server::state_summary() const {
-  return {{"slots", std::to_string(values_.size())},
-          {"changes", std::to_string(changes_)},
-          {"broken", broken_.empty() ? "false" : broken_}};
+  return {{"slots", std::to_string(values_.size())}, {"changes", std::to_string(changes_)}, {"fault", broken_}};
 }
 
 std::unique_ptr<store::config_register> embedded_register(caf::event_based_actor& owner, runtime::transport via,

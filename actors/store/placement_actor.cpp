@@ -2,10 +2,10 @@
 
 #include "actors/store/frames.hpp"
 #include "base/log.hpp"
+#include "base/random.hpp"
 #include "store/slots.hpp"
 
 #include <algorithm>
-#include <random>
 #include <utility>
 
 namespace glocal::actors {
@@ -188,8 +188,7 @@ void placement_actor::decide(const views& known) {
     if (!std::ranges::all_of(known, [](const auto& view) { return view.has_value(); }))
       return;
     auto first = store::first_placement(seen);
-    std::random_device random;
-    first.store_id = std::uint64_t{random()} << 32 | random();
+    first.store_id = random_bits();
     return propose(first, [](bool) {});
   }
   if (const auto next = store::next_placement(*now_, seen))

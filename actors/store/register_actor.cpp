@@ -3,6 +3,8 @@
 #include "actors/store/embedded_register.hpp"
 #include "base/log.hpp"
 
+#include <spdlog/fmt/fmt.h>
+
 #include <utility>
 
 namespace glocal::actors {
@@ -26,8 +28,8 @@ caf::behavior register_actor::make_behavior() {
       [this](const messages::register_changed& change) { on_change(change.slot, change.value); },
       [this](const messages::generation_loaded& loaded) { on_loaded(loaded); },
       [this](messages::vacate_register& asked) { return on_vacate(asked); },
-      [this](runtime::wire_request_atom, const std::string&, const runtime::wire_message& message) {
-        return on_roll_call(message.view());
+      [this](runtime::wire_request_atom, const std::string& from, const runtime::wire_message& message) {
+        return on_roll_call(from, message.view());
       },
       [this](runtime::peer_up_atom, const std::string& node) { on_peer_up(node); },
       [this](runtime::peer_down_atom, const std::string& node, const std::string&) { peers_.erase(node); },
@@ -53,6 +55,7 @@ void register_actor::set(messages::register_set& request, const caf::actor& aske
   if (!is_usable() || !generation_->has(request.wanted.epoch))
     return send(asker, messages::register_outcome{request.slot, {}});
   ++sets_;
+  request.wanted.store = generation_->store;
   register_->compare_and_set(request.slot, request.expected, std::move(request.wanted),
                              [this, asked = question_of(request.slot), asker](store::set_outcome outcome) {
                                using kind = store::set_outcome::kind;
@@ -64,11 +67,11 @@ void register_actor::set(messages::register_set& request, const caf::actor& aske
                              });
 }
 
-void register_actor::on_change(store::slot_id slot, const store::register_value& value) {
-  if (!is_usable() || slot >= copies_->size() || !generation_->has(value.view.epoch))
+void register_actor::on_change(store::slot_id slot, store::register_value value) {
+  if (!is_usable() || slot >= copies_->size() || !is_of_this_store(slot, value) || !generation_->has(value.view.epoch))
     return;
   note_epoch(slot, value.view.epoch);
-  send(node_, messages::register_changed{slot, value});
+  send(node_, messages::register_changed{slot, std::move(value)});
 }
 
 register_actor::question register_actor::question_of(store::slot_id slot) const {
@@ -76,8 +79,8 @@ register_actor::question register_actor::question_of(store::slot_id slot) const 
 }
 
 /// Whether replicas may act on what the register has answered.
-bool register_actor::admits(const question& asked, const store::register_value& value) {
-  if (!is_usable() || asked.entry != entries_)
+bool register_actor::admits(const question& asked, store::register_value& value) {
+  if (!is_usable() || asked.entry != entries_ || !is_of_this_store(asked.slot, value))
     return false;
   if (asked.known >= generation_->first_epoch() && value.view.epoch < asked.known) {
     spdlog::error("the register has lost what it said: slot {} was in epoch {}, and is said to be in {}. It is made "
@@ -96,6 +99,18 @@ bool register_actor::admits(const question& asked, const store::register_value& 
   return false;
 }
 
+/// And takes the store's id off.
+bool register_actor::is_of_this_store(store::slot_id slot, store::register_value& value) {
+  const auto store = std::exchange(value.view.store, 0);
+  if (value.version == 0 || store == generation_->store) {
+    foreign_.erase(slot);
+    return true;
+  }
+  if (foreign_.insert_or_assign(slot, store).second && foreign_.size() == 1)
+    spdlog::error("{}", foreign_register_fault());
+  return false;
+}
+
 void register_actor::note_epoch(store::slot_id slot, store::epoch_number epoch) {
   if (auto& end = copies_->at(slot).end; end.epoch < epoch)
     end = {epoch, 0};
@@ -109,16 +124,35 @@ void register_actor::on_exit() {
   node_ = {};
 }
 
-runtime::state_entries register_actor::state_summary() const {
+std::string register_actor::foreign_register_fault() const {
+  const auto& host = generation_->host;
+  return fmt::format("the register is that of another store, {}, and the nodes have one {}. If their data directories "
+                     "are the right ones, {}",
+                     store::describe_store(foreign_.begin()->second), store::describe_store(generation_->store),
+                     host.empty() ? "erase the keys under /glocal/CLUSTER/register/ in etcd"
+                                  : fmt::format("start {0} without its directory {0}.store-register", host));
+}
+
+/// Causes before what follows from them.
+std::string register_actor::fault() const {
+  if (auto discord = store::describe_discord(census_); !discord.empty())
+    return discord;
+  if (!foreign_.empty())
+    return foreign_register_fault();
   const auto host = generation_ ? generation_->host : "";
-  const bool is_away = !host.empty() && host != transport_.node && !peers_.contains(host) && !answers_ && reads_ > 0;
-  return {{"answers", answers_ && is_usable() ? "true" : "false"},
+  if (!host.empty() && host != transport_.node && !peers_.contains(host) && !answers_ && reads_ > 0)
+    return fmt::format("no slot gets another primary until {0} is back, or has given up the register (glocal store "
+                       "drain {0} --register-only)",
+                       host);
+  return fault_;
+}
+
+runtime::state_entries register_actor::state_summary() const {
+  return {{"answers", answers_ && is_usable() && foreign_.empty() ? "true" : "false"},
+          {"store", generation_ ? store::describe_store(generation_->store) : ""},
           {"generation", generation_ ? std::to_string(generation_->number) : ""},
-          {"host", host},
-          {"fault", is_away
-                        ? "no slot gets another primary until " + host +
-                              " is back, or has given up the register (glocal store drain " + host + " --register-only)"
-                        : fault_},
+          {"host", generation_ ? generation_->host : ""},
+          {"fault", fault()},
           {"reads", std::to_string(reads_)},
           {"sets", std::to_string(sets_)},
           {"conflicts", std::to_string(conflicts_)},

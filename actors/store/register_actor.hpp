@@ -9,6 +9,9 @@
 //   all copies are of earlier generations                    the node whose log ends latest registers its first view
 //   the register says less than this node knew it had said   the next generation begins, once all nodes answer
 //
+// Nothing of another store is taken, and nothing of it overwritten: not a node's generation, nor the register's views.
+// A node whose store is not the one that most have keeps its replicas waiting.
+//
 // Its register is made inside it, so that what the register calls back runs here.
 // Messages: register_read, register_set, register_changed, generation_loaded, vacate_register (messages.hpp); the frame
 // roll_call.
@@ -67,19 +70,26 @@ private:
   // register_actor.cpp
   void read(store::slot_id slot, const caf::actor& asker);
   void set(store_messages::register_set& request, const caf::actor& asker);
-  void on_change(store::slot_id slot, const store::register_value& value);
-  [[nodiscard]] bool is_usable() const noexcept { return copies_ && !is_lost_; }
+  void on_change(store::slot_id slot, store::register_value value);
+  [[nodiscard]] bool is_usable() const noexcept { return copies_ && !is_lost_ && !is_outnumbered_; }
   [[nodiscard]] question question_of(store::slot_id slot) const;
-  [[nodiscard]] bool admits(const question& asked, const store::register_value& value);
+  [[nodiscard]] bool admits(const question& asked, store::register_value& value);
+  [[nodiscard]] bool is_of_this_store(store::slot_id slot, store::register_value& value);
   void note_epoch(store::slot_id slot, store::epoch_number epoch);
+  [[nodiscard]] std::string foreign_register_fault() const;
+  [[nodiscard]] std::string fault() const;
 
   // register_actor_generations.cpp
   void on_loaded(const store_messages::generation_loaded& loaded);
   [[nodiscard]] store::register_generation first_generation() const;
-  void hear_of(const std::optional<store::register_generation>& generation);
+  void find_store(const store::roll& answers);
+  void begin_store();
+  void hear_of(const store::node_name& node, const std::optional<store::register_generation>& generation);
+  void note_store(const store::node_name& node, std::optional<store::store_id> store);
   void enter(const store::register_generation& generation, bool is_saved = false);
+  void fence_replicas(bool is_saved = false);
   [[nodiscard]] store::roll_answer answer_for(const std::vector<store::slot_id>& slots) const;
-  [[nodiscard]] caf::result<runtime::wire_message> on_roll_call(byte_view body);
+  [[nodiscard]] caf::result<runtime::wire_message> on_roll_call(const store::node_name& from, byte_view body);
   void on_peer_up(const std::string& node);
   void ask(const store::node_name& node, const std::vector<store::slot_id>& slots,
            const std::function<void(std::optional<store::roll_answer>)>& then);
@@ -87,7 +97,7 @@ private:
   void conclude(roll_under_way& done);
   [[nodiscard]] std::vector<store::node_name> absent_from(const store::roll& answers) const;
   void rebuild(const roll_under_way& done);
-  void register_first_view(store::slot_id slot, const store::slot_view& view);
+  void register_first_view(store::slot_id slot, store::slot_view view);
   [[nodiscard]] caf::response_promise on_vacate(store_messages::vacate_register& asked);
   [[nodiscard]] store_messages::vacated vacate(const store_messages::vacate_register& asked,
                                                std::vector<store::node_name> absent);
@@ -103,6 +113,7 @@ private:
 
   /// What the disk has is known.
   bool is_loaded_ = false;
+  caf::actor_clock::time_point loaded_at_{};
   /// None: the disk is new, and no other node has said which.
   std::optional<store::register_generation> generation_;
   /// How often one was entered: what was asked in another is void.
@@ -111,6 +122,11 @@ private:
   std::optional<std::vector<store::slot_copy>> copies_;
   /// The register of this generation has taken back something that it said.
   bool is_lost_ = false;
+  /// As each node said last, also if it has gone since: else a node of another store would serve when it is alone.
+  store::store_census census_;
+  bool is_outnumbered_ = false;
+  /// Slots of which the register has another store's view.
+  std::map<store::slot_id, store::store_id> foreign_;
   /// Slots that were asked for and have no view in this generation; and those that no node has anything of.
   std::set<store::slot_id> unregistered_, unheld_;
   /// First views that are being written.

@@ -5,6 +5,7 @@
 #include "actors/store/frames.hpp"
 #include "actors/store/names.hpp"
 #include "base/log.hpp"
+#include "base/random.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -30,6 +31,7 @@ constexpr std::chrono::milliseconds shortest_pause{50}, longest_pause{1000};
 
 void register_actor::on_loaded(const messages::generation_loaded& loaded) {
   is_loaded_ = true;
+  loaded_at_ = clock().now();
   if (loaded.generation)
     enter(*loaded.generation, true);
   else if (loaded.has_copies) // a directory from before there were generations
@@ -42,9 +44,62 @@ store::register_generation register_actor::first_generation() const {
   return {0, settings_.make ? "" : settings_.ring->nodes().front().name};
 }
 
-void register_actor::hear_of(const std::optional<store::register_generation>& generation) {
-  if (generation > generation_)
+/// With a new disk. Not that of whoever answers first, which may be the one node that has another.
+void register_actor::find_store(const store::roll& answers) {
+  store::store_census census;
+  for (const auto& [node, answer] : answers)
+    if (answer.generation)
+      census[node] = answer.generation->store;
+  const auto absent = absent_from(answers);
+  const auto store = store::prevailing_store(census);
+  if (store && (absent.empty() || clock().now() - loaded_at_ >= roll_patience)) {
+    store::register_generation latest{.store = *store};
+    for (const auto& [node, answer] : answers)
+      if (answer.generation && answer.generation->store == *store)
+        latest = std::max(latest, *answer.generation);
+    return enter(latest);
+  }
+  if (!census.empty())
+    return complain("");
+  if (!absent.empty())
+    return complain(
+        fmt::format("a new store begins when all its nodes are there; it waits for {}", fmt::join(absent, ", ")));
+  complain("");
+  if (settings_.ring->nodes().front().name == transport_.node)
+    begin_store();
+}
+
+/// Nobody hears of it before the disk has it: after a crash this node would begin a second one.
+void register_actor::begin_store() {
+  auto first = first_generation();
+  first.store = store::make_store_id(std::chrono::system_clock::now(), random_bits());
+  is_loaded_ = false;
+  request(node_, caf::infinite, messages::enter_generation{first})
+      .then([this, first](const messages::fenced&) { on_loaded({first}); },
+            [this](const caf::error& why) { note_error("no store can be begun: " + runtime::describe(why)); });
+}
+
+void register_actor::hear_of(const node_name& node, const std::optional<store::register_generation>& generation) {
+  if (generation_ && generation > generation_ && generation->store == generation_->store)
     enter(*generation);
+  if (is_store_node(node))
+    note_store(node, generation ? std::optional{generation->store} : std::nullopt);
+}
+
+void register_actor::note_store(const node_name& node, std::optional<store::store_id> store) {
+  const auto known = census_.find(node);
+  if (store == (known == census_.end() ? std::nullopt : std::optional{known->second}))
+    return;
+  if (store)
+    census_[node] = *store;
+  else
+    census_.erase(known);
+  if (const auto discord = store::describe_discord(census_); !discord.empty())
+    spdlog::error("{}", discord);
+  const bool is_outnumbered = generation_ && store::prevailing_store(census_) != generation_->store;
+  if (!std::exchange(is_outnumbered_, is_outnumbered) && is_outnumbered)
+    fence_replicas();
+  hurry();
 }
 
 void register_actor::enter(const store::register_generation& generation, bool is_saved) {
@@ -52,12 +107,22 @@ void register_actor::enter(const store::register_generation& generation, bool is
     spdlog::warn("slots wait for generation {} of the register{}", generation.number,
                  generation.host.empty() ? "" : ", at " + generation.host);
   generation_ = generation;
-  copies_.reset();
   is_lost_ = false;
+  foreign_.clear();
+  fault_.clear();
+  fence_replicas(is_saved);
+  // The others need not wait for this node's disk.
+  has_news_ = true;
+  note_store(transport_.node, generation.store);
+  hurry();
+}
+
+/// They wait until they have read the register again.
+void register_actor::fence_replicas(bool is_saved) {
+  copies_.reset();
   unregistered_.clear();
   unheld_.clear();
-  fault_.clear();
-  request(node_, caf::infinite, messages::enter_generation{generation, is_saved})
+  request(node_, caf::infinite, messages::enter_generation{*generation_, is_saved})
       .then(
           [this, entry = ++entries_](const messages::fenced& replicas) {
             if (entry != entries_)
@@ -68,9 +133,6 @@ void register_actor::enter(const store::register_generation& generation, bool is
             hurry();
           },
           [this](const caf::error& why) { note_error("no generation can be entered: " + runtime::describe(why)); });
-  // The others need not wait for this node's disk.
-  has_news_ = true;
-  hurry();
 }
 
 // The roll.
@@ -86,13 +148,13 @@ store::roll_answer register_actor::answer_for(const std::vector<store::slot_id>&
   return out;
 }
 
-caf::result<runtime::wire_message> register_actor::on_roll_call(byte_view body) {
+caf::result<runtime::wire_message> register_actor::on_roll_call(const node_name& from, byte_view body) {
   const auto call = store::decode_roll_call(body);
   if (!call)
     return runtime::make_error(runtime::transport_errc::malformed);
   if (!is_loaded_)
     return runtime::make_error(runtime::transport_errc::refused, "the node still reads its disk");
-  hear_of(call->generation);
+  hear_of(from, call->generation);
   return frame(frame_kind::roll_answer, answer_for(call->slots));
 }
 
@@ -116,11 +178,11 @@ void register_actor::ask(const node_name& node, const std::vector<store::slot_id
   runtime::request(this, transport_, {node, std::string{store_node_name}},
                    frame(frame_kind::roll_call, store::roll_call{generation_, slots}), roll_patience)
       .then(
-          [this, then](const runtime::wire_message& reply) {
+          [this, node, then](const runtime::wire_message& reply) {
             auto answer = store::decode_roll_answer(reply.view());
             if (!answer)
               return then(std::nullopt);
-            hear_of(answer->generation);
+            hear_of(node, answer->generation);
             then(std::move(*answer));
           },
           [then](const caf::error&) { then(std::nullopt); });
@@ -128,7 +190,7 @@ void register_actor::ask(const node_name& node, const std::vector<store::slot_id
 
 /// Where there is a reason to, and it is not too soon.
 void register_actor::call_roll() {
-  if (is_calling_ || is_resting_)
+  if (!is_loaded_ || is_calling_ || is_resting_)
     return;
   if (generation_ && !has_news_ && !is_lost_ && unregistered_.empty() && move_requests_.empty())
     return fault_.clear();
@@ -171,15 +233,15 @@ void register_actor::conclude(roll_under_way& done) {
       move_requests_.push_back(std::move(each));
   if (done.entry != entries_)
     return;
+  if (!generation_)
+    return find_store(done.answers);
   const auto wait_for = [&](std::string_view what) {
     std::erase_if(absent, [&](const auto& node) { return done.answers.contains(node) && pause_ < longest_pause; });
     complain(absent.empty() ? "" : fmt::format("{}; it waits for {}", what, fmt::join(absent, ", ")));
   };
-  if (!generation_)
-    return absent.empty() ? enter(first_generation()) : wait_for("a new store begins when all its nodes are there");
   // Not while a node is away: until it is back no slot would serve, where most still do.
   if (is_lost_)
-    return absent.empty() ? enter({generation_->number + 1, generation_->host})
+    return absent.empty() ? enter({generation_->number + 1, generation_->host, "", generation_->store})
                           : wait_for("the register has lost what it said, and is made anew from all store nodes");
   std::erase(absent, generation_->given_up);
   if (absent.empty())
@@ -231,11 +293,13 @@ void register_actor::rebuild(const roll_under_way& done) {
 }
 
 /// In the place of whatever an earlier generation has left there. When it fails, the replica's next read asks again.
-void register_actor::register_first_view(store::slot_id slot, const store::slot_view& view) {
+void register_actor::register_first_view(store::slot_id slot, store::slot_view view) {
   if (!registering_.insert(slot).second)
     return;
-  register_->get(slot, [this, slot, view, entry = entries_](const std::optional<store::register_value>& before) {
-    if (!before || before->view.epoch >= view.epoch || entry != entries_ || question_of(slot).known >= view.epoch) {
+  view.store = generation_->store;
+  register_->get(slot, [this, slot, view, entry = entries_](std::optional<store::register_value> before) {
+    if (!before || before->view.epoch >= view.epoch || entry != entries_ || !is_of_this_store(slot, *before) ||
+        question_of(slot).known >= view.epoch) {
       registering_.erase(slot);
       return;
     }
@@ -247,6 +311,10 @@ void register_actor::register_first_view(store::slot_id slot, const store::slot_
 
 caf::response_promise register_actor::on_vacate(messages::vacate_register& asked) {
   auto promise = make_response_promise();
+  if (is_outnumbered_) {
+    promise.deliver(messages::vacated{false, fault()});
+    return promise;
+  }
   if (settings_.make || (generation_ && generation_->host != asked.node)) {
     promise.deliver(messages::vacated{});
     return promise;
@@ -277,7 +345,7 @@ messages::vacated register_actor::vacate(const messages::vacate_register& asked,
   });
   if (successor == nodes.end())
     return {false, asked.node + " has the register, and no other store node could take it"};
-  enter({generation_->number + 1, successor->name, is_given_up ? asked.node : ""});
+  enter({generation_->number + 1, successor->name, is_given_up ? asked.node : "", generation_->store});
   return {true, {}};
 }
 

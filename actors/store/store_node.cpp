@@ -5,11 +5,11 @@
 #include "actors/store/log_actor.hpp"
 #include "base/hash.hpp"
 #include "base/log.hpp"
+#include "base/random.hpp"
 #include "store/replica_codec.hpp"
 
 #include <algorithm>
 #include <optional>
-#include <random>
 #include <utility>
 
 namespace glocal::actors {
@@ -25,11 +25,6 @@ constexpr std::chrono::minutes load_patience{10};
 
 static_assert(static_cast<std::uint16_t>(frame_kind::batch_request) > runtime::kind_ranges::store &&
               static_cast<std::uint16_t>(frame_kind::roll_answer) < runtime::kind_ranges::edge);
-
-std::shared_ptr<store::epoch_count> make_epoch_count() {
-  std::random_device random;
-  return std::make_shared<store::epoch_count>(std::uint64_t{random()} << 32 | random());
-}
 
 /// The node looks at it itself, also where nobody else does.
 std::shared_ptr<sync_meter> log_meter_of(const std::shared_ptr<slot_meters>& meters) {
@@ -49,7 +44,8 @@ store_node::store_node(caf::actor_config& config, store_node_settings settings, 
     : runtime::observed_actor{config, "store node", std::string{store_node_name}}, settings_{std::move(settings)},
       transport_{std::move(transport)}, storage_{std::move(storage)}, backlog_{std::make_shared<engine_backlog>(
                                                                           settings_.max_backlog_bytes)},
-      syncs_{log_meter_of(settings_.meters)}, epochs_{make_epoch_count()}, states_(settings_.ring->slot_count()),
+      syncs_{log_meter_of(settings_.meters)}, epochs_{std::make_shared<store::epoch_count>(random_bits())},
+      states_(settings_.ring->slot_count()),
       views_(settings_.ring->slot_count()), sorter_{settings_.ring->slot_count()} {}
 
 caf::behavior store_node::make_behavior() {

@@ -53,6 +53,55 @@ struct registered_cluster : resized_cluster {
   }
 };
 
+/// All that a machine has on its disks.
+struct disk_image {
+  explicit disk_image(const store_cluster::store_host& of)
+      : state{*of.disks.state}, views{*of.register_disk}, log{*of.disks.log} {}
+
+  void put_into(store_cluster::store_host& host) const {
+    *host.disks.state = state;
+    *host.register_disk = views;
+    *host.disks.log = log;
+  }
+
+  store::memory_disk state, views;
+  store::memory_files log;
+};
+
+/// Its store is the second one. The first had the same keys, later epochs and longer logs, and its disks are kept.
+struct rebuilt_cluster : registered_cluster {
+  rebuilt_cluster(store_size first, store_size second, register_kind where, bool with_later_generation)
+      : registered_cluster{first, where} {
+    if (with_later_generation)
+      replace_disks(1, 1s);
+    for (int round = 0; round < 2; ++round) {
+      restart_all();
+      check_settles();
+    }
+    for (int node = size.first; node <= size.nodes; ++node) {
+      switch_off(node);
+      former.emplace(node, hosts.at(name_of(node)));
+      hosts.at(name_of(node)).wipe();
+    }
+    former_views = std::exchange(registers->current, {});
+    size.nodes = 0;
+    roll_out(second, 0ms);
+    load.told.clear();
+    await_whole();
+    for (int i = 0; i < 200; ++i)
+      load.write();
+  }
+
+  void start_with_former_disks(int node) {
+    switch_off(node);
+    former.at(node).put_into(hosts.at(name_of(node)));
+    switch_on(node);
+  }
+
+  std::map<int, disk_image> former;
+  std::map<store::slot_id, store::register_value> former_views;
+};
+
 /// Takes the register away in every way there is, with replicas that lag and writes under way, and has nodes die while
 /// it is made anew.
 class register_story : seeded_story {
@@ -324,6 +373,90 @@ TEST_CASE("a client ends when the store has begun again with empty disks, and no
     cluster.switch_on(node);
   cluster.sim.advance(10s);
   CHECK(*has_ended);
+}
+
+TEST_CASE("a node with the directory of a former store takes no part, and keeps what it has") {
+  const auto where = GENERATE(register_kind::embedded, register_kind::shared);
+  const int node = GENERATE(1, 3);
+  const bool is_later = GENERATE(false, true);
+  CAPTURE(where, node, is_later);
+  rebuilt_cluster cluster{{3, 3}, {3, 3}, where, is_later};
+  cluster.start_with_former_disks(node);
+  cluster.sim.advance(3s);
+  cluster.check_tells_no_lie();
+  cluster.sim.advance(90s); // longer than copies stay where they should not be
+  cluster.check_tells_no_lie();
+  const auto name = resized_cluster::name_of(node);
+  CHECK_THAT(cluster.agreed("fault"), Contains("directories of different stores") && Contains("UTC at " + name));
+  CHECK(cluster.hosts.at(name).disks.state->generation == cluster.former.at(node).state.generation);
+  CHECK(cluster.hosts.at(name).disks.state->lives == cluster.former.at(node).state.lives);
+  cluster.replace_disks(node, 1s);
+  cluster.check_settles();
+  CHECK(cluster.agreed("fault").empty());
+}
+
+TEST_CASE("the node that had a former store's register comes back, and serves nothing even when it is alone") {
+  rebuilt_cluster cluster{{3, 3}, {4, 3, 2}, register_kind::embedded, false};
+  cluster.roll_out({4, 3, 1}, 1s);
+  cluster.start_with_former_disks(1);
+  cluster.sim.advance(5s);
+  CHECK_THAT(cluster.ask_to({"s2"}).why, Contains("different stores"));
+  cluster.load.check();
+  for (const int node : {2, 3, 4})
+    cluster.switch_off(node);
+  cluster.sim.advance(20s);
+  CHECK(cluster.state("store node", "slots") == "0");
+}
+
+TEST_CASE("a node that serves a former store stops when it meets the others") {
+  rebuilt_cluster cluster{{3, 3}, {3, 3}, register_kind::embedded, false};
+  for (const int node : {2, 3})
+    cluster.switch_off(node);
+  cluster.start_with_former_disks(1);
+  cluster.sim.advance(20s);
+  REQUIRE(cluster.state("store node", "slots") == "32");
+  for (const int node : {2, 3})
+    cluster.switch_on(node);
+  cluster.sim.advance(5s);
+  CHECK(cluster.states("store node", "slots") == std::vector<std::string>(3, "0"));
+  cluster.replace_disks(1, 1s);
+  cluster.roll_out(cluster.size, 0ms); // for a new client: this one has met both stores
+  cluster.check_settles();
+}
+
+TEST_CASE("a new disk joins the store that most nodes have, though another answers first") {
+  rebuilt_cluster cluster{{4, 3}, {4, 3}, register_kind::shared, true};
+  cluster.start_with_former_disks(1);
+  for (const int node : {2, 3, 4})
+    cluster.switch_off(node);
+  cluster.hosts.at("s4").wipe();
+  cluster.switch_on(4);
+  cluster.sim.advance(300ms);
+  for (const int node : {2, 3})
+    cluster.switch_on(node);
+  cluster.sim.advance(5s);
+  CHECK_THAT(cluster.agreed("fault"), Contains("UTC at s2, s3, s4"));
+}
+
+TEST_CASE("the register of a former store is neither believed nor overwritten, and the nodes say so") {
+  const auto where = GENERATE(register_kind::embedded, register_kind::shared);
+  rebuilt_cluster cluster{{3, 3}, {3, 3}, where, GENERATE(false, true)};
+  const auto replace_register = [&](const auto& shared, const store::memory_disk& embedded) {
+    cluster.switch_off(1);
+    cluster.registers->current = shared;
+    *cluster.hosts.at("s1").register_disk = embedded;
+    cluster.switch_on(1);
+  };
+  replace_register(cluster.former_views, cluster.former.at(1).views);
+  const auto before = cluster.registered();
+  cluster.sim.advance(10s);
+  cluster.check_tells_no_lie();
+  CHECK_THAT(cluster.agreed("fault"), Contains("the register is that of another store") &&
+                                          Contains(cluster.is_embedded ? "s1.store-register" : "in etcd"));
+  CHECK(cluster.registered() == before);
+  replace_register(decltype(cluster.former_views){}, {});
+  cluster.check_settles();
+  CHECK(cluster.agreed("fault").empty());
 }
 
 TEST_CASE("a directory from before there were generations knows its register though no other node answers") {

@@ -14,6 +14,7 @@
 #include "base/hash.hpp"
 #include "base/log.hpp"
 #include "base/memory.hpp"
+#include "base/random.hpp"
 #include "dataplane/dpdk/lcores.hpp"
 #include "dataplane/dpdk/port.hpp"
 #include "node/credentials.hpp"
@@ -41,7 +42,6 @@
 #include <cstdlib>
 #include <fstream>
 #include <limits>
-#include <random>
 
 namespace glocal::node {
 
@@ -343,8 +343,7 @@ std::string daemon::parts::register_text() const {
 }
 
 expected<void, std::string> daemon::parts::open_map_server() {
-  auto settings =
-      lisp_settings_of(config, self.name, std::random_device{}() | std::uint64_t{std::random_device{}()} << 32);
+  auto settings = lisp_settings_of(config, self.name, random_bits());
   if (!settings)
     return unexpected{settings.error()};
   map_server = std::move(*settings);
@@ -374,7 +373,7 @@ runtime::child_spec daemon::parts::xtr_child() {
     store_be64(reinterpret_cast<std::byte*>(cache.xtr_id.data()), hash_text(config.name));
     store_be64(reinterpret_cast<std::byte*>(cache.xtr_id.data()) + sizeof(std::uint64_t), hash_text(self.name));
     cache.first_nonce = static_cast<std::uint64_t>(now_ms.count()) << 23;
-    cache.seed = std::random_device{}();
+    cache.seed = random_bits();
     if (auto sites = lisp_settings_of(config, self.name, 0))
       cache.sites = std::move(sites->sites);
     else

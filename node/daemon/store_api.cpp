@@ -1,5 +1,6 @@
 #include "node/daemon/store_api.hpp"
 
+#include "base/random.hpp"
 #include "node/daemon/store_caller.hpp"
 #include "node/daemon/store_requests.hpp"
 #include "node/daemon/store_watches.hpp"
@@ -9,7 +10,6 @@
 #include <nlohmann/json.hpp>
 
 #include <memory>
-#include <random>
 #include <utility>
 
 namespace glocal::node {
@@ -49,8 +49,7 @@ api_answer run_scan(const store_caller& caller, store_scan request) {
 }
 
 store::lease_id new_lease() {
-  std::random_device random;
-  return std::uint64_t{random()} << 32 | random() | 1;
+  return random_bits() | 1;
 }
 
 api_answer run_lease(const store_caller& caller, store::lease_action action, const std::string& body) {

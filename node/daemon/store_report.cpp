@@ -54,6 +54,15 @@ void append_slot(std::string& to, const runtime::actor_record& slot) {
   to += '}';
 }
 
+/// A register that is out is the reason for whatever else the node has to say of it.
+std::string register_fault(const runtime::actor_record& way, const store::node_name& node,
+                           const std::vector<runtime::actor_record>& records) {
+  for (const auto* server : of_kind(records, "embedded register"))
+    if (state_of(way, "host") == node && !state_of(*server, "fault").empty())
+      return state_of(*server, "fault");
+  return state_of(way, "fault");
+}
+
 } // namespace
 
 std::string store_report(const store::ring_node& node, store::slot_id slot_count, const std::string& etcd,
@@ -79,7 +88,7 @@ std::string store_report(const store::ring_node& node, store::slot_id slot_count
       head.add("engine_waiting_bytes", number_of(*one, "backlog_bytes"));
     }
     for (const auto* one : of_kind(records, "store register"))
-      head.add("register_fault", state_of(*one, "fault"));
+      head.add("register_fault", register_fault(*one, node.name, records));
     for (const auto* one : of_kind(records, "store log")) {
       head.add("log_bytes", number_of(*one, "held_bytes"));
       head.add("log_segments", number_of(*one, "segments"));

@@ -137,6 +137,7 @@ std::string key_of(std::string_view cluster, slot_id slot) {
 
 std::string encode_view(const slot_view& view, std::string_view writer) {
   json out{{"epoch", view.epoch}, {"primary", to_json(view.primary)}, {"members", json::array()}, {"writer", writer}};
+  out["store"] = view.store;
   for (const auto& who : view.members)
     out["members"].push_back(to_json(who));
   return out.dump(-1, ' ', false, json::error_handler_t::replace);
@@ -150,6 +151,11 @@ std::optional<slot_view> decode_view(std::string_view text) {
     return std::nullopt;
   slot_view out;
   out.epoch = epoch->get<epoch_number>();
+  if (const auto* store = member(in, "store")) {
+    if (!store->is_number_unsigned())
+      return std::nullopt;
+    out.store = store->get<store_id>();
+  }
   auto first = read_member(*primary);
   if (!first)
     return std::nullopt;

@@ -30,8 +30,12 @@ std::string failed(const std::string& range) {
 } // namespace
 
 TEST_CASE("a view in etcd is read as it was written") {
-  const slot_view view{7, b, {a, b}};
+  const slot_view view{7, b, {a, b}, ~store_id{0}};
   CHECK(decode_view(encode_view(view, "w")) == view);
+  const std::string one =
+      R"("epoch":1,"primary":{"node":"a","incarnation":1},"members":[{"node":"a","incarnation":1}])";
+  CHECK(decode_view("{" + one + "}").value().store == 0);
+  CHECK_FALSE(decode_view("{" + one + R"(,"store":"7"})"));
 }
 
 TEST_CASE("views that no replica writes are refused") {

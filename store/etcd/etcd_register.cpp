@@ -1,5 +1,6 @@
 #include "store/etcd/etcd_register.hpp"
 
+#include "base/random.hpp"
 #include "store/etcd/etcd_codec.hpp"
 
 #include <algorithm>
@@ -57,7 +58,7 @@ struct etcd_register::shared : std::enable_shared_from_this<shared> {
   executor in_owner;
   /// Of the owner alone: whether callbacks may still run.
   bool alive = true;
-  std::mt19937_64 names{std::uint64_t{std::random_device{}()} << 32 | std::random_device{}()};
+  std::mt19937_64 names{random_bits()};
   etcd_client::stream_id stream = 0;
   etcd::call_queue<etcd::read_call, std::optional<register_value>> reads;
   etcd::call_queue<etcd::set_call, set_outcome> sets;

@@ -250,6 +250,22 @@ TEST_CASE("an etcd loses all it has, and the register is made anew in it") {
   end_and_check(load);
 }
 
+TEST_CASE("a new store says that its etcd has the register of the former one, and begins when that is gone") {
+  etcd_cluster etcd{1};
+  store_processes cluster{{.program = GLOCALD, .etcd = etcd.endpoints()}};
+  cluster.await_whole(patience);
+  for (std::size_t i = 0; i < cluster.size(); ++i) {
+    cluster.kill(i);
+    cluster.wipe(i);
+  }
+  for (std::size_t i = 0; i < cluster.size(); ++i)
+    cluster.start(i);
+  cluster.await(patience, "it is not said",
+                [&] { return cluster.words_of(1).find("the register is that of another store") != std::string::npos; });
+  etcd.wipe();
+  cluster.await_whole(patience);
+}
+
 TEST_CASE("what was acknowledged is there after all nodes died at once") {
   store_processes cluster{{.program = GLOCALD}};
   cluster.await_whole(patience);
