@@ -93,4 +93,8 @@ std::uint64_t fingerprint_of(const edge_ports& ports) {
   return hash_text(text);
 }
 
+dataplane::flow_file_config flow_file_of(const cluster_config& config, const edge_ports& ports, std::string path) {
+  return {std::move(path), hash_text(config.name, static_cast<std::uint64_t>(config.flow.key)), ports.first_free};
+}
+
 } // namespace glocal::node

@@ -2,6 +2,7 @@
 // The ports an edge has from its cluster file: underlay and attachments. Arms of VNF instances come at run time.
 
 #include "actors/edge/edge_view.hpp"
+#include "dataplane/switch/flow_file.hpp"
 #include "dataplane/switch/port_config.hpp"
 #include "node/config.hpp"
 
@@ -24,7 +25,10 @@ struct edge_ports {
 /// The PCI devices among them, as eal_config::cards.
 [[nodiscard]] std::vector<std::string> cards_of(const edge_ports& ports);
 
-/// Of all that the numbers of a flow file refer to (dataplane/switch/flow_file.hpp): equal for equal ports.
+/// Of all that the numbers of an EID file refer to (dataplane/switch/eid_file.hpp): equal for equal ports.
 [[nodiscard]] std::uint64_t fingerprint_of(const edge_ports& ports);
+
+[[nodiscard]] dataplane::flow_file_config flow_file_of(const cluster_config& config, const edge_ports& ports,
+                                                       std::string path);
 
 } // namespace glocal::node

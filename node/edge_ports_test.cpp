@@ -26,9 +26,18 @@ nodes:
   CHECK(made.ports[1].vlan == 7);
   CHECK(made.ports[1].device_mtu == 1600);
 
-  // Flows that were kept are not those of another VLAN's hosts.
+  // Routes that were kept do not lead to another VLAN's hosts.
   std::swap(west.attachments[0].vlan, west.attachments[1].vlan);
   CHECK(fingerprint_of(edge_ports_of(*config, west)) != fingerprint_of(made));
+
+  // Flows are, whatever the ports.
+  const auto kept = flow_file_of(*config, made, "");
+  west.attachments.pop_back();
+  const auto with_fewer = flow_file_of(*config, edge_ports_of(*config, west), "");
+  CHECK(with_fewer.fingerprint == kept.fingerprint);
+  CHECK(with_fewer.first_arm == kept.first_arm - 1);
+  config->name = "another";
+  CHECK(flow_file_of(*config, made, "").fingerprint != kept.fingerprint);
 }
 
 } // namespace glocal::node

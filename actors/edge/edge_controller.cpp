@@ -52,6 +52,10 @@ caf::behavior edge_controller::make_behavior() {
       [this](caf::update_atom) { reconcile(); },
       [this](const agent_started&) { bind(); },
       [this](const visitor_news& host) { welcome(host); },
+      [this](const mapping_erased& row) {
+        if (mappings_.contains(row.key) && unpublished_.insert(row.key).second)
+          publish_mappings();
+      },
   }
       .or_else(store_.handler());
 }

@@ -182,7 +182,9 @@ struct world {
     controller.mappings.push_back({0, *parse_prefix("10.1.0.0/24"), "e1", rloc_of_e1});
     switch_agent_settings agent;
     agent.node = "e1";
-    agent.attachments = {{1, 0, {*parse_prefix("10.1.0.0/24")}, "subscribers"}, {2, 0, {}, "cafe"}};
+    agent.attachments = {{1, 0, {}, "subscribers"}, {2, 0, {}, "cafe"}};
+    for (const auto& mapping : controller.mappings)
+      agent.attachments.front().prefixes.push_back(mapping.eid);
     agent.most_visitors = 3;
     agent.trusted_rlocs = {rloc_of_dc};
     agent.traces = traces;
@@ -190,10 +192,12 @@ struct world {
     agent.tags = tags;
     agent.paths_kept = 2;
     agent.most_paths = most_paths;
-    dataplane::port_config attachment;
-    attachment.id = 1;
-    attachment.name = "subscribers";
-    agent.ports = {attachment};
+    for (const auto& attachment : agent.attachments) {
+      auto& port = agent.ports.emplace_back();
+      port.id = attachment.port;
+      port.name = attachment.name;
+      port.roaming = {*parse_prefix("10.0.0.0/8")};
+    }
     std::vector<runtime::child_spec> children;
     const auto add = [&](const std::string& name, runtime::child_factory start) {
       runtime::child_spec spec;

@@ -145,6 +145,11 @@ struct visitor_news {
   std::string attachment;
 };
 
+/// Switch agent → edge controller: the row of a prefix here has gone, as when another edge had it too and gave it up.
+struct mapping_erased {
+  std::string key;
+};
+
 /// Switch agent → service module: what would be decided for `packet` if it came now; answered with foretold_decision.
 struct foretell_decision {
   dataplane::packet_in packet;
@@ -227,6 +232,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::keeper_started)
 /// VNF monitor and link prober → switch agent.
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::dataplane::send_check)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::visitor_news)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::mapping_erased)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::find_eid)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::eid_absent)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::foretell_decision)

@@ -98,7 +98,10 @@ caf::behavior switch_agent::make_behavior() {
       },
       [this](runtime::sweep_atom) { look_after_trace(); },
       [this](idle_paths_due) { forget_idle_paths(); },
-      [this](ports_due) { keep_ports_open(); },
+      [this](ports_due) {
+        keep_ports_open();
+        send_corrections();
+      },
       [this](const program_flows& answers) {
         for (const auto& path : answers.paths)
           if (paths_.try_emplace(path.id, path).second)
@@ -329,7 +332,10 @@ void switch_agent::watch_global_state() {
     ask_for_flows();
   });
   (void)store_.watch(store::table::instances, "", [this](const watch_event& event) {
-    if (!follow(instances_, event.entry.key, event))
+    const bool has_changed = follow(instances_, event.entry.key, event);
+    if (const auto known = instances_.find(event.entry.key); known != instances_.end())
+      correct(outdated_.correction(event.entry, known->second));
+    if (!has_changed)
       return;
     instances_stale_ = all_paths_stale_ = true;
     mark_stale();
@@ -374,6 +380,7 @@ void switch_agent::refresh() {
     trust_edges();
   refresh_routes();
   limit_visitors();
+  send_corrections();
   forget_lost_paths();
   if (std::exchange(all_paths_stale_, false))
     for (const auto& [id, path] : programmed_)

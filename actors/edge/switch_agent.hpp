@@ -5,6 +5,7 @@
 // decision: a path that is not in the switch yet (path_miss) and flows somebody else decided (reply_rule, vnf_miss).
 // Down: keeps rules, EID routes, known RLOCs and paths of the switch equal to the watched global state.
 // A path is programmed when a flow first needs it and followed by watch from then on.
+// Rows that name this edge and no longer fit it are mended as the watches bring them (outdated_rows.hpp).
 // Traces: starts and ends them, puts the switch's records into the trace book in words, and says what would become of a
 // packet (switch_agent_trace.cpp).
 //
@@ -15,6 +16,7 @@
 #include "actors/edge/eid_view.hpp"
 #include "actors/edge/flow_eraser.hpp"
 #include "actors/edge/messages.hpp"
+#include "actors/edge/outdated_rows.hpp"
 #include "actors/edge/path_accounts.hpp"
 #include "actors/edge/path_tags.hpp"
 #include "actors/edge/talkers.hpp"
@@ -111,6 +113,8 @@ private:
   void welcome(const dataplane::host_appeared& host);
   void limit_visitors();
   void follow_mapping(const store::watch_event& event);
+  void correct(std::optional<store::operation> correction);
+  void send_corrections();
   void look_up_flows(std::vector<dataplane::packet_in> packets);
   void find(const dataplane::packet_in& packet);
   /// Lets go what waits for EIDs that have a place by now.
@@ -212,6 +216,10 @@ private:
   std::map<model::path_id, model::service_path> paths_;
   std::map<std::string, model::vnf_instance> instances_;
   eid_view eids_{settings_.node, settings_.attachments};
+  const outdated_rows outdated_{settings_.node, settings_.ports, settings_.attachments};
+  /// Those in front are under way while `is_correcting_`.
+  std::deque<store::operation> corrections_;
+  bool is_correcting_ = false;
   std::vector<service_binding> bindings_;
   bool mappings_live_ = false, paths_live_ = false;
   /// Rows of visitors are being erased.

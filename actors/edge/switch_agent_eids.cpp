@@ -42,13 +42,43 @@ void switch_agent::follow_mapping(const store::watch_event& event) {
     mappings_live_ = true;
   } else if (event.what == kind::erase) {
     eids_.erase(event.entry.key);
+    if (outdated_.is_attached(event.entry.key))
+      if (const auto controller = directory_->find(edge_names::controller(settings_.node)))
+        send(controller, mapping_erased{event.entry.key});
   } else if (event.what != kind::put) {
     return;
   } else if (const auto mapping = model::decode<model::eid_mapping>(event.entry.value);
              !mapping || !eids_.put(event.entry.key, *mapping, event.entry.version)) {
     spdlog::error("table mappings: the value of key '{}' is no mapping of that EID; it is ignored", event.entry.key);
+  } else {
+    correct(outdated_.correction(event.entry, *mapping));
   }
   mark_stale();
+}
+
+void switch_agent::correct(std::optional<store::operation> correction) {
+  if (!correction)
+    return;
+  corrections_.push_back(std::move(*correction));
+  mark_stale();
+}
+
+/// One batch after the other. Of a row that has changed meanwhile the watch tells again.
+void switch_agent::send_corrections() {
+  /// Their rows have some hundred bytes.
+  constexpr std::size_t most_at_once = 256;
+  if (corrections_.empty() || std::exchange(is_correcting_, true))
+    return;
+  const auto count = static_cast<std::ptrdiff_t>(std::min(corrections_.size(), most_at_once));
+  store_.execute({corrections_.begin(), corrections_.begin() + count}, [this, count](const store::batch_reply& done) {
+    is_correcting_ = false;
+    if (!done)
+      return;
+    if (const auto mended = std::ranges::count_if(*done, &store::op_result::ok); mended > 0)
+      spdlog::info("{} rows of an earlier cluster file of this edge are mended", mended);
+    corrections_.erase(corrections_.begin(), corrections_.begin() + count);
+    send_corrections();
+  });
 }
 
 /// The edge's controller makes it known to all edges; this one's switch knows as soon as the store says so.

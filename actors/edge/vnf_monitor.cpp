@@ -37,7 +37,7 @@ vnf_monitor::vnf_monitor(caf::actor_config& config, vnf_monitor_settings setting
       directory_{std::move(directory)}, store_{*this, std::move(store_client)}, health_{settings_.health} {
   status_.instance = settings_.instance.name;
   status_.vnf_class = settings_.instance.vnf_class;
-  // Orders this monitor's reports after those of every earlier one of the instance, also across restarts of the node.
+  // Orders this monitor's reports after those of earlier ones that are still on their way; see get_in_order().
   status_.incarnation = static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch().count());
   checked_before_ = checks().sent.value();
   next_check_ = static_cast<std::uint32_t>(checked_before_) + 1;
@@ -127,6 +127,8 @@ void vnf_monitor::publish() {
   if (publishing_ || published_ == status_ || health_.now() == instance_health::state::unknown)
     return;
   publishing_ = true;
+  if (!is_in_order_)
+    return get_in_order();
   ++status_.sequence;
   store_.put(store::table::status, model::keys::status(status_.vnf_class, status_.instance), model::encode(status_),
              settings_.lease, [this, sent = status_](const expected<store::op_result, store::store_error>& result) {
@@ -138,6 +140,22 @@ void vnf_monitor::publish() {
                if (status_.healthy != sent.healthy)
                  publish();
              });
+}
+
+/// The clock of the monitor before may have been ahead: it was another edge's, or has been set back since. Readers
+/// would hold on to its last word.
+void vnf_monitor::get_in_order() {
+  const auto key = model::keys::status(status_.vnf_class, status_.instance);
+  store_.execute({store::get_op{store::table::status, key}}, [this](const store::batch_reply& done) {
+    publishing_ = false;
+    if (!done)
+      return;
+    if (const auto& row = done->front().found)
+      if (const auto former = model::decode<model::instance_status>(row->value))
+        status_.incarnation = std::max(status_.incarnation, former->incarnation + 1);
+    is_in_order_ = true;
+    publish();
+  });
 }
 
 runtime::state_entries vnf_monitor::state_summary() const {

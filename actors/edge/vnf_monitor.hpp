@@ -56,6 +56,7 @@ private:
   [[nodiscard]] std::uint64_t carried_packets() const noexcept;
   [[nodiscard]] std::uint64_t carried_bytes() const noexcept;
   void publish();
+  void get_in_order();
   [[nodiscard]] const dataplane::check_counters& checks() const noexcept { return counters_.checks[settings_.in_arm]; }
 
   const vnf_monitor_settings settings_;
@@ -75,6 +76,8 @@ private:
   /// As last acknowledged by the store; nothing when the store may not have it.
   std::optional<model::instance_status> published_;
   bool publishing_ = false;
+  /// Its incarnation is known to be above that of the report which the store had.
+  bool is_in_order_ = false;
 };
 
 } // namespace glocal::actors

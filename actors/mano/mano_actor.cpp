@@ -199,6 +199,10 @@ bool mano_actor::is_away(const std::string& node, std::chrono::milliseconds span
   return since != away_since_.end() && clock().now() - since->second >= span;
 }
 
+bool mano_actor::is_removed(const std::string& node) const {
+  return !settings_.nodes.empty() && find_node(node) == nullptr && is_away(node, settings_.node_patience);
+}
+
 const mano_actor::seen_instance* mano_actor::seen(const std::string& instance) const {
   const auto found = seen_.find(instance);
   return found == seen_.end() ? nullptr : &found->second;

@@ -107,6 +107,8 @@ private:
   [[nodiscard]] const model::vnf_class* find_class(const std::string& name) const;
   [[nodiscard]] const mano::host_node* find_node(const std::string& name) const;
   [[nodiscard]] bool is_away(const std::string& node, std::chrono::milliseconds span) const;
+  /// It is not in the cluster file, and not just newer than this node's copy of that.
+  [[nodiscard]] bool is_removed(const std::string& node) const;
   [[nodiscard]] mano::instance_view view_of(const known_instance& of) const;
   [[nodiscard]] bool is_dead(const known_instance& of) const;
   [[nodiscard]] bool is_quiet(const known_instance& of) const;
@@ -124,6 +126,7 @@ private:
   // What it does to one instance.
   using done_callback = std::function<void(const model::lifecycle_reply&)>;
   void advance(known_instance& instance);
+  void give_up(known_instance& instance);
   void carry_out(const known_instance& instance, const mano::step& step);
   void move(const known_instance& instance, const mano::step& step);
   void carry_state(const std::string& name, const std::string& from, const std::string& to,

@@ -26,6 +26,9 @@ void mano_actor::advance(known_instance& instance) {
   if (const auto* known = seen(instance.row.name);
       known != nullptr && !known->unwell_since && clock().now() - instance.changed_at >= healed_after)
     instance.heals = 0;
+  if (is_removed(instance.row.node) && seen(instance.row.name) == nullptr &&
+      instance.row.phase != instance_phase::ending)
+    return give_up(instance);
   const auto* vnf_class = find_class(instance.row.vnf_class);
   if (!instance.is_confirmed && instance.row.phase != instance_phase::starting && !mano::is_leaving(instance.row) &&
       vnf_class != nullptr) {
@@ -44,6 +47,16 @@ void mano_actor::advance(known_instance& instance) {
     ++instance.heals;
   instance.is_busy = true;
   carry_out(instance, *step);
+}
+
+/// Of an edge that will not come back. Only an operator ends one that an operator has named.
+void mano_actor::give_up(known_instance& instance) {
+  auto row = instance.row;
+  if (!row.is_scaled)
+    return settle(row.name, "its edge " + row.node + " is not in the cluster file; glocal vnf end " + row.name);
+  row.phase = instance_phase::ending;
+  instance.is_busy = true;
+  write(instance.row.name, instance.version, std::move(row));
 }
 
 void mano_actor::carry_out(const known_instance& instance, const mano::step& step) {
@@ -65,7 +78,7 @@ void mano_actor::carry_out(const known_instance& instance, const mano::step& ste
   case mano::step::order::stop:
   case mano::step::order::retire: {
     // A node that is no longer of the cluster has nothing left.
-    if (!settings_.nodes.empty() && find_node(step.node) == nullptr)
+    if (is_removed(step.node))
       return then_write({instance.row, {}});
     const auto* known = seen(name);
     const bool at_once =

@@ -186,7 +186,7 @@ expected<std::unique_ptr<lcores>, lcore_error> lcores::start(eal&, const lcore_c
   made->ports_ = std::make_unique<ports>(
       made->loops_, file.empty() ? rx_ledger{} : rx_ledger{file + ".rx", made->cold() == cold_start::no});
   if (!file.empty())
-    made->restore_eids(file + ".eids");
+    made->restore_eids(file + ".eids", config.ports_fingerprint);
   for (const auto& each : made->loops_)
     made->threads_.emplace_back([raw = each.get()] { raw->run(); });
   return made;
@@ -238,15 +238,15 @@ expected<void, submit_error> lcores::submit_eids(command&& order) {
   return submitted;
 }
 
-/// Routes name ports, so they are believed only where the flows are.
-void lcores::restore_eids(const std::string& path) {
+/// Routes are believed only where the flows are.
+void lcores::restore_eids(const std::string& path, std::uint64_t ports_fingerprint) {
   if (std::error_code ignored; cold() != cold_start::no)
     std::filesystem::remove(path, ignored);
-  if (const auto former = eid_file_.emplace(path).read()) {
+  if (const auto former = eid_file_.emplace(path, ports_fingerprint).read()) {
     (void)submit_eids(set_known_rlocs{former->rlocs}); // the rings are empty
     (void)submit_eids(set_mappings{former->routes});
   } else if (cold() == cold_start::no)
-    spdlog::warn("{} is missing or damaged: flows go on once the store is read", path);
+    spdlog::warn("{} is of other ports, missing or damaged: flows go on once the store is read", path);
 }
 
 expected<void, submit_error> lcores::submit_port(command&& order) {

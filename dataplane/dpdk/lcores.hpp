@@ -45,6 +45,8 @@ struct lcore_config {
   std::size_t lcores = 1;
   /// Of all lcores together where it says how much, but for holds and neighbours, which each has.
   switch_config tables;
+  /// Of the edge's own ports. Routes that a former process kept are believed only where it is the same.
+  std::uint64_t ports_fingerprint = 0;
   lcore_channel::sizes rings;
   /// Packet buffers of each lcore: what may be held (2,048 with the defaults of switch_config), and a burst per port on
   /// its way. DPDK wastes least at a power of two less one; 2.4 KB each.
@@ -102,7 +104,7 @@ private:
   lcores();
   [[nodiscard]] expected<void, submit_error> submit_port(command&& order);
   [[nodiscard]] expected<void, submit_error> submit_eids(command&& order);
-  void restore_eids(const std::string& path);
+  void restore_eids(const std::string& path, std::uint64_t ports_fingerprint);
 
   std::unique_ptr<rte_mempool, free_pool> buffers_;
   std::unique_ptr<rss_stage> stage_;

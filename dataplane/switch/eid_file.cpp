@@ -83,16 +83,16 @@ void replace(const std::filesystem::path& file, const std::filesystem::path& by,
 
 } // namespace
 
-void write_eids(std::ostream& out, const eid_tables& tables) {
-  std::uint64_t sum = 0;
+void write_eids(std::ostream& out, const eid_tables& tables, std::uint64_t ports) {
+  std::uint64_t sum = ports;
   put(out, eid_file_magic, sum);
   write_table(out, *tables.routes, sum);
   write_table(out, *tables.rlocs, sum);
   put(out, sum, sum);
 }
 
-std::optional<eid_tables> read_eids(std::istream& in) {
-  std::uint64_t sum = 0, written = 0;
+std::optional<eid_tables> read_eids(std::istream& in, std::uint64_t ports) {
+  std::uint64_t sum = ports, written = 0;
   if (std::array<char, 8> found{}; !get(in, found, sum) || found != eid_file_magic)
     return std::nullopt;
   eid_tables out{read_table(in, sum), nullptr};
@@ -104,12 +104,12 @@ std::optional<eid_tables> read_eids(std::istream& in) {
   return out;
 }
 
-eid_file::eid_file(std::filesystem::path path)
-    : path_{std::move(path)}, writer_{[this](const std::stop_token& stop) { write_as_needed(stop); }} {}
+eid_file::eid_file(std::filesystem::path path, std::uint64_t ports)
+    : path_{std::move(path)}, ports_{ports}, writer_{[this](const std::stop_token& stop) { write_as_needed(stop); }} {}
 
 std::optional<eid_tables> eid_file::read() const {
   std::ifstream in{path_, std::ios::binary};
-  return read_eids(in);
+  return read_eids(in, ports_);
 }
 
 void eid_file::keep(eid_tables tables) {
@@ -137,7 +137,7 @@ void eid_file::write(const eid_tables& tables) {
   std::ofstream out{aside, std::ios::binary | std::ios::trunc};
   std::error_code error;
   std::filesystem::permissions(aside, std::filesystem::perms::owner_read | std::filesystem::perms::owner_write, error);
-  write_eids(out, tables);
+  write_eids(out, tables, ports_);
   out.close();
   if (out && !error)
     replace(path_, aside, error);

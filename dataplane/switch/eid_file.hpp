@@ -20,15 +20,16 @@ struct eid_tables {
   std::shared_ptr<const eid_table> routes, rlocs;
 };
 
+/// @param ports a fingerprint of those that routes name.
 /// REQUIRES: neither table is null. Cost: O(routes), 44 bytes each.
-void write_eids(std::ostream& out, const eid_tables& tables);
-/// Nothing when it is not all that write_eids() wrote, or has a route that no table takes.
-[[nodiscard]] std::optional<eid_tables> read_eids(std::istream& in);
+void write_eids(std::ostream& out, const eid_tables& tables, std::uint64_t ports = 0);
+/// Nothing when it is not all that write_eids() wrote for these ports, or has a route that no table takes.
+[[nodiscard]] std::optional<eid_tables> read_eids(std::istream& in, std::uint64_t ports = 0);
 
 /// Threading: its functions on one thread at a time.
 class eid_file {
 public:
-  explicit eid_file(std::filesystem::path path);
+  explicit eid_file(std::filesystem::path path, std::uint64_t ports = 0);
   /// Writes what is not written yet.
   ~eid_file() = default;
 
@@ -43,6 +44,7 @@ private:
   void write(const eid_tables& tables);
 
   const std::filesystem::path path_;
+  const std::uint64_t ports_;
   std::mutex guard_;
   std::condition_variable_any news_;
   std::optional<eid_tables> unwritten_;

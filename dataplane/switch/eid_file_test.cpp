@@ -67,6 +67,9 @@ TEST_CASE("the next process finds the last EIDs that were to be kept, and never 
     file.keep(tables());
   }
   check_whole(eid_file{path}.read());
+  CHECK_FALSE(eid_file{path, 7}.read()); // of other ports
+  eid_file{path, 7}.keep(tables());
+  check_whole(eid_file{path, 7}.read());
   std::filesystem::create_directory(path.string() + ".new");
   eid_file{path}.keep(tables());
   CHECK_FALSE(std::filesystem::exists(path));

@@ -16,7 +16,7 @@ namespace {
 
 constexpr std::array<char, 8> magic{'g', 'l', 'o', 'c', 'a', 'l', 'F', 'F'};
 /// Rises with every change of the records below or of what their numbers mean.
-constexpr std::uint32_t format_version = 2;
+constexpr std::uint32_t format_version = 3;
 constexpr std::size_t header_bytes = 4096;
 /// A seal is never 0, which is what a record that is being written has.
 constexpr std::uint32_t seal_bit = 1;
@@ -33,6 +33,10 @@ std::array<char, 40> boot_id() noexcept {
 
 constexpr std::size_t round_up(std::size_t value) noexcept {
   return (value + 4095) / 4096 * 4096;
+}
+
+constexpr port_id shifted(port_id arm, int by) noexcept {
+  return arm == no_port ? no_port : static_cast<port_id>(arm + by);
 }
 
 /// What kill -9 may separate; the processor and the page cache keep the order of a process's own stores.
@@ -114,12 +118,13 @@ std::string_view to_string(cold_start why) noexcept {
   case cold_start::no_space: return "there is no space for the flow file";
   case cold_start::other_layout: return "the flow file is of another version or size, or damaged";
   case cold_start::other_boot: return "the machine was started since";
-  case cold_start::other_configuration: return "the ports or the key of flows are others";
+  case cold_start::other_configuration: return "the cluster or the key of flows is another";
   }
   return "unknown";
 }
 
-flow_file::flow_file(const flow_file_config& config, std::size_t flows, std::size_t paths) {
+flow_file::flow_file(const flow_file_config& config, std::size_t flows, std::size_t paths)
+    : first_arm_{config.first_arm} {
   static_assert(sizeof(flow_record) == 96 && sizeof(path_record) == 400 && offsetof(header, checksum) == 80);
   const auto live_at = header_bytes;
   flow_records_at_ = round_up(live_at + flows * sizeof(flow));
@@ -234,7 +239,7 @@ std::optional<flow_file::stored_path> flow_file::read_path(std::uint32_t slot) c
       out.program.add_bypassed();
       continue;
     }
-    path_hop hop{from.local == 1, from.in_arm, from.out_arm, {}, from.vlan};
+    path_hop hop{from.local == 1, shifted(from.in_arm, first_arm_), shifted(from.out_arm, first_arm_), {}, from.vlan};
     if (!from.rloc.read(hop.rloc))
       return {};
     out.program.hops.push_back(hop);
@@ -288,8 +293,8 @@ void flow_file::write_path(std::uint32_t slot, const path_program& program, std:
       continue;
     }
     const auto& hop = program.hops[next++];
-    body.each[i] = {stored_address::of(hop.rloc), static_cast<std::uint8_t>(hop.local ? 1 : 0), hop.in_arm, hop.out_arm,
-                    hop.vlan};
+    body.each[i] = {stored_address::of(hop.rloc), static_cast<std::uint8_t>(hop.local ? 1 : 0),
+                    shifted(hop.in_arm, -first_arm_), shifted(hop.out_arm, -first_arm_), hop.vlan};
   }
   write_sealed(path_at(slot), body);
 }

@@ -22,8 +22,11 @@ struct flow_file_config {
   /// Nothing is kept where this is empty. Best in a memory file system: on a disk the kernel writes it out all the
   /// time.
   std::string path;
-  /// Of what the numbers in the file mean: ports and their order. A file of another fingerprint is not read.
+  /// Of what flows are: their cluster and their key. A file of another fingerprint is not read.
   std::uint64_t fingerprint = 0;
+  /// Ports from here on are functions' arms. The file counts them from it and names no others, so it stays true when
+  /// the edge gets more ports of its own, or fewer.
+  port_id first_arm = 0;
 };
 
 /// Why a switch starts without what was known before.
@@ -83,6 +86,7 @@ private:
   [[nodiscard]] flow_record& flow_at(std::uint32_t index) const noexcept;
   [[nodiscard]] path_record& path_at(std::uint32_t slot) const noexcept;
 
+  port_id first_arm_;
   mapped_file memory_;
   cold_start cold_ = cold_start::no_file;
   bool is_kept_ = false;

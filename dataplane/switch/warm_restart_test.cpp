@@ -182,6 +182,21 @@ TEST_CASE("a path whose place moves at a restart is in the file all the while") 
   }
 }
 
+TEST_CASE("a path finds its functions' arms when the edge has more ports of its own, or fewer") {
+  const warm_edge node;
+  const auto config = bench::small();
+  const auto file = [&](port_id first_arm) {
+    return flow_file{{node.path().string(), 1, first_arm}, config.flows, config.paths};
+  };
+  const auto with_arms = [](port_id in) {
+    return path_program{path, {{true, in, static_cast<port_id>(in + 1), {}}, remote_hop("192.0.2.1")}};
+  };
+  file(3).write_path(0, with_arms(5), 0);
+  CHECK(file(4).read_path(0).value().program == with_arms(6));
+  CHECK(file(1).read_path(0).value().program == with_arms(3));
+  CHECK_FALSE(file(max_ports - 3).read_path(0)); // there is no room for them
+}
+
 TEST_CASE("a path that is no longer known takes its restored flows with it") {
   warm_edge node;
   auto& before = node.start();
@@ -208,14 +223,14 @@ TEST_CASE("what ended before the restart does not come back, nor what was only a
   CHECK(restored(node.start()) == 1);
 }
 
-TEST_CASE("a flow file is not believed when the ports, its size or its bytes are others") {
+TEST_CASE("a flow file is not believed when the key of flows, its size or its bytes are others") {
   warm_edge node;
   const auto with_one_flow = [&] {
     auto& it = node.start();
     it.receive(host, query().build());
     node.stop();
   };
-  SECTION("ports") {
+  SECTION("key") {
     with_one_flow();
     CHECK(node.start(2).bench::edge.cold() == cold_start::other_configuration);
     CHECK(restored(node.start(2)) == 0);

@@ -62,14 +62,15 @@ std::uint64_t wall_clock() {
 /// Flows are kept in the run directory, for a daemon that crashed or is upgraded.
 dataplane::lcore_config lcore_config_of(const cluster_config& config, const node_config& self,
                                         const std::filesystem::path& run_dir) {
+  const auto ports = edge_ports_of(config, self);
   dataplane::lcore_config out;
   out.poll = config.poll == poll_mode::busy ? dataplane::polling::busy : dataplane::polling::adaptive;
   out.lcores = self.lcores;
-  out.buffers += dataplane::buffers_of_a_card * static_cast<unsigned>(cards_of(edge_ports_of(config, self)).size());
+  out.buffers += dataplane::buffers_of_a_card * static_cast<unsigned>(cards_of(ports).size());
   out.tables = switch_tables_of(config);
   out.tables.awaits_rules = true;
-  out.tables.file = {(run_dir / (self.name + ".flows")).string(),
-                     fingerprint_of(edge_ports_of(config, self)) + static_cast<std::uint64_t>(config.flow.key)};
+  out.tables.file = flow_file_of(config, ports, run_dir / (self.name + ".flows"));
+  out.ports_fingerprint = fingerprint_of(ports);
   return out;
 }
 

@@ -144,6 +144,26 @@ void check_instances(simulated_cluster& cluster) {
   REQUIRE(offered == serving);
 }
 
+/// No row leads to where an edge was, or to an attachment that it had.
+void check_places(simulated_cluster& cluster) {
+  const auto rloc_of = [&](const std::string& edge) {
+    return cluster.machines.at(edge).config->underlay->rloc.address;
+  };
+  for (const auto& row : rows_of<model::vnf_instance>(cluster, store::table::instances))
+    REQUIRE(row.rloc == rloc_of(row.node));
+  std::set<std::string> mapped, attached;
+  for (const auto& row : rows_of<model::eid_mapping>(cluster, store::table::mappings)) {
+    REQUIRE(row.rloc == rloc_of(row.node));
+    if (row.attachment.empty())
+      mapped.insert(to_string(row.eid) + " at " + row.node);
+  }
+  for (const auto& edge : all_edges)
+    for (const auto& attachment : cluster.machines.at(edge).config->attachments)
+      for (const auto& prefix : attachment.prefixes)
+        attached.insert(to_string(prefix) + " at " + edge);
+  REQUIRE(mapped == attached);
+}
+
 /// All edges hear each other, and no actor was sent what it does not understand.
 void check_actors(simulated_cluster& cluster) {
   for (const auto& edge : all_edges)
@@ -162,7 +182,7 @@ void check_actors(simulated_cluster& cluster) {
 TEST_CASE("whatever befalls the edges, flows keep to their chains, go on afterwards, and leave nothing behind") {
   const auto* given = std::getenv("GLOCAL_SEED");
   const auto seed = given != nullptr ? std::strtoull(given, nullptr, 10) : GENERATE(range(1ULL, GLOCAL_SEEDS + 1ULL));
-  INFO("replay: GLOCAL_SEED=" << seed << " edges_test");
+  INFO("replay: GLOCAL_SEED=" << seed << " edges_test 'whatever*'");
   spdlog::set_level(given != nullptr ? spdlog::level::debug : spdlog::level::off);
   story it{seed};
   for (int i = 0; i < 50; ++i)
@@ -191,5 +211,6 @@ TEST_CASE("whatever befalls the edges, flows keep to their chains, go on afterwa
   REQUIRE(it.users.wrongs == std::vector<std::string>{});
   check_nothing_is_left(it.cluster);
   check_instances(it.cluster);
+  check_places(it.cluster);
   check_actors(it.cluster);
 }

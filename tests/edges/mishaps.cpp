@@ -125,6 +125,39 @@ void story::restart_edge() {
   cluster.start(edge);
 }
 
+/// In front of the others, so that all ports behind it get other numbers.
+void story::attach_or_detach() {
+  const auto& edge = any(dice_, all_edges);
+  auto file = *cluster.machines.at(edge).file;
+  auto& attachments = std::ranges::find(file.nodes, edge, &node::node_config::name)->attachments;
+  const bool had_it = std::erase_if(attachments, [](const auto& each) { return each.name == "spare"; }) > 0;
+  tell("{} starts again {} a spare attachment", edge, had_it ? "without" : "with");
+  if (!had_it) {
+    auto& spare = *attachments.emplace(attachments.begin());
+    const auto own = ip_address::v4(0x0a63'0001 + (static_cast<std::uint32_t>(edge.front()) << 8));
+    spare.name = "spare";
+    spare.interface = "eth9";
+    spare.gateways = {{own, 24}};
+    spare.prefixes = {ip_prefix::make(own, 24)};
+  }
+  cluster.reload(edge, std::move(file));
+}
+
+/// Only its own file says so. Until the store does, nobody reaches it.
+void story::renumber_edge() {
+  const auto& edge = any(dice_, all_edges);
+  if (is_out(edge))
+    return;
+  auto file = *cluster.machines.at(edge).file;
+  auto& rloc = std::ranges::find(file.nodes, edge, &node::node_config::name)->underlay->rloc.address;
+  auto text = to_string(rloc);
+  text.back() = text.back() == '2' ? '3' : '2';
+  rloc = parse_ip(text).value();
+  tell("{} starts again at {}", edge, text);
+  cluster.reload(edge, std::move(file));
+  put_out(edge);
+}
+
 void story::stop_edge() {
   const auto& edge = any(dice_, all_edges);
   const bool is_cold = dice_.chance(0.5);

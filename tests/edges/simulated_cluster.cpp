@@ -163,10 +163,8 @@ simulated_cluster::simulated_cluster(node::cluster_config of, tuning tuned, std:
   for (const auto* each : config.nodes_with(node::role::store))
     stores.push_back({each->name, ""});
   ring_ = std::make_shared<const store::hash_ring>(*store::hash_ring::make(stores, 8));
-  for (const auto& each : config.nodes) {
-    machines[each.name].config = &each;
-    start(each.name);
-  }
+  for (const auto& each : config.nodes)
+    reload(each.name, config);
   const auto desk = simulation.node(std::string{operator_node});
   operator_client_ = simulation.own(simulation.system().spawn<actors::store_client>(
       actors::store_client_settings{ring_, config.replica_count()}, desk));
@@ -185,6 +183,14 @@ store::lease_id simulated_cluster::lease_of(const std::string& name) const {
   return hash_text(name, machines.at(name).starts) | 1;
 }
 
+void simulated_cluster::reload(const std::string& name, node::cluster_config file) {
+  auto& it = machines[name];
+  kill(name);
+  it.file = std::make_shared<const node::cluster_config>(std::move(file));
+  it.config = it.file->find_node(name);
+  start(name);
+}
+
 void simulated_cluster::start(const std::string& name) {
   auto& it = machines.at(name);
   if (it.top)
@@ -193,10 +199,13 @@ void simulated_cluster::start(const std::string& name) {
   it.transport = simulation.network().spawn_router(simulation.system(), {name, "test", it.starts},
                                                    std::make_shared<runtime::directory>());
   if (it.config->has(node::role::edge)) {
-    auto tables = node::switch_tables_of(config);
+    const auto ports = node::edge_ports_of(*it.file, *it.config);
+    if (std::exchange(it.ports_of_eids, fingerprint_of(ports)) != fingerprint_of(ports))
+      it.eids = {};
+    auto tables = node::switch_tables_of(*it.file);
     tables.awaits_rules = true;
     tables.hash_key = 1;
-    tables.file.path = directory_ / (name + ".flows");
+    tables.file = node::flow_file_of(*it.file, ports, directory_ / (name + ".flows"));
     std::filesystem::create_directory(tables.file.path);
     it.edge = std::make_shared<fast_path>(it, tables, tuned_.rings, now_ns());
     it.functions->have_survived = true;
@@ -250,10 +259,10 @@ std::vector<runtime::child_spec> simulated_cluster::children_of(machine& it) {
             store::cache_options{config.store.cache_entries, config.store.cache_bytes}, client());
       });
     const auto front = has_cache ? actors::store_cache_name : actors::store_client_name;
-    const node::edge_surroundings here{.config = config,
+    const node::edge_surroundings here{.config = *it.file,
                                        .self = self,
                                        .fast_path = *it.edge,
-                                       .ports = node::edge_ports_of(config, self),
+                                       .ports = node::edge_ports_of(*it.file, self),
                                        .driver = it.functions,
                                        .lease = lease_of(self.name),
                                        .client = [&it, front] { return it.transport.directory->find(front); },
@@ -269,7 +278,7 @@ std::vector<runtime::child_spec> simulated_cluster::children_of(machine& it) {
   }
   if (self.has(node::role::mano))
     add("mano", [this, &it, client](caf::local_actor& parent) {
-      auto settings = node::mano_settings_of(config);
+      auto settings = node::mano_settings_of(*it.file);
       settings.lease = hash_text("mano", lease_of(it.config->name)) | 1;
       settings.paths = tuned_.paths;
       return parent.spawn<actors::mano_actor>(std::move(settings), it.transport, client());
@@ -387,8 +396,7 @@ void simulated_cluster::settle() {
 }
 
 void simulated_cluster::send(const std::string& edge, bytes frame) {
-  auto& it = machines.at(edge);
-  wires_.push_back({&it, it.config->attachments.front().name, std::move(frame)});
+  wires_.push_back({&machines.at(edge), "hosts", std::move(frame)});
 }
 
 void simulated_cluster::arrive(frame_on_wire one) {
@@ -428,7 +436,8 @@ void simulated_cluster::carry(machine& from) {
       if (auto answer = node::imagined_advertisement(pool_, sent))
         wires_.push_back({&from, port->name, std::move(*answer)});
     } else if (port->kind == port_kind::attachment) {
-      around_.receive(from.config->name, sent.frame);
+      if (port->name == "hosts")
+        around_.receive(from.config->name, sent.frame);
     } else if (port->kind == port_kind::underlay) {
       carry_in_underlay(from, parsed.tuple.destination, sent.frame);
     } else if (const auto* function = from.edge->function_at(*port)) {

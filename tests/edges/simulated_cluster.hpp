@@ -61,6 +61,8 @@ public:
   /// What ends with the process of an edge.
   struct fast_path;
   struct machine {
+    /// The cluster file that it was started with, and its place in that.
+    std::shared_ptr<const node::cluster_config> file;
     const node::node_config* config = nullptr;
     runtime::transport transport;
     /// Null while the node is down.
@@ -70,6 +72,7 @@ public:
     std::shared_ptr<lasting_functions> functions = std::make_shared<lasting_functions>();
     /// What an edge's EID file would say.
     dataplane::eid_tables eids;
+    std::uint64_t ports_of_eids = 0;
     std::shared_ptr<fast_path> edge;
     /// Of each frame that it sends into the underlay; null: none.
     std::function<std::chrono::milliseconds()> delay;
@@ -93,9 +96,11 @@ public:
   void start(const std::string& name);
   /// As kill -9 does: nothing is said to anybody. Disks, functions and the flow file stay.
   void kill(const std::string& name);
+  /// It starts again, or for the first time, with another cluster file. REQUIRES: that has the same store.
+  void reload(const std::string& name, node::cluster_config file);
   /// Of an edge that is down: it will start cold.
   void lose_flow_file(const std::string& edge) const;
-  /// From a host at the edge's first attachment.
+  /// From a host at the edge's attachment `hosts`.
   void send(const std::string& edge, bytes frame);
   void pass(std::chrono::milliseconds span);
   [[nodiscard]] std::chrono::milliseconds now() const;
@@ -110,6 +115,7 @@ public:
   /// What an actor says of itself; empty when there is none.
   [[nodiscard]] std::map<std::string, std::string> state_of(const std::string& node, const std::string& actor);
 
+  /// The first file.
   const node::cluster_config config;
 
 private:

@@ -34,7 +34,8 @@ story::story(std::uint64_t seed) : dice_{seed}, cluster{draw_cluster(dice_), dra
                             &story::begin_many,     &story::lengthen_wire,  &story::hold_actor,
                             &story::hold_driver,    &story::cut_link,       &story::wipe_store,
                             &story::unplug_one_way, &story::break_driver,   &story::drain_function,
-                            &story::remove_service, &story::reboot_edge})
+                            &story::remove_service, &story::reboot_edge,    &story::attach_or_detach,
+                            &story::renumber_edge})
     if (dice_.chance(share))
       mishaps_.push_back(mishap);
   pass(8s);

@@ -56,6 +56,8 @@ private:
   void lengthen_wire();
   void be_late();
   void restart_edge();
+  void attach_or_detach();
+  void renumber_edge();
   void stop_edge();
   void reboot_edge();
   void stop_store();
