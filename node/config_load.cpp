@@ -60,7 +60,8 @@ public:
     for (auto& instance : out.instances) {
       if (const auto* at = out.find_node(instance.node); at != nullptr && at->underlay)
         instance.rloc = at->underlay->rloc.address;
-      if (const auto* of = out.find_class(instance.vnf_class); of != nullptr && instance.capacity == 0)
+      instance.has_capacity_of_class = instance.capacity == 0;
+      if (const auto* of = out.find_class(instance.vnf_class); of != nullptr && instance.has_capacity_of_class)
         instance.capacity = of->capacity;
     }
     return out;

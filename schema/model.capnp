@@ -95,6 +95,7 @@ struct VnfInstance {
   formerNodes @8 :List(Text);
   recipe @9 :UInt64;
   isScaled @10 :Bool;
+  hasCapacityOfClass @11 :Bool;
 }
 
 struct Service {

@@ -2,6 +2,7 @@
 
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
+#include "actors/model/recipe.hpp"
 #include "base/log.hpp"
 #include "runtime/errors.hpp"
 #include "runtime/supervisor.hpp"
@@ -112,7 +113,9 @@ caf::behavior vnf_host::make_behavior() {
                                             : spawn<driver_runner, caf::linked>(settings_.node, driver_);
   // The whole edge may have been restarted, and the agent have looked for this actor before it was there.
   open_again();
-  for (const auto& [name, entry] : hosted_)
+  (void)store_.watch(store::table::catalogue, std::string{model::keys::all_vnf_classes},
+                     [this](const store::watch_event& event) { follow_class(event); });
+  for (auto& [name, entry] : hosted_)
     entry.running ? watch_instance(entry) : end(name, {});
   for (auto& [instance, vnf_class, arms] : driver_->take_survivors()) {
     spdlog::info("instance {} goes on from before the start", instance.name);
@@ -210,6 +213,7 @@ void vnf_host::enter(const model::vnf_instance& instance, const model::vnf_class
   entry.instance = instance;
   entry.instance.rloc = settings_.rloc;
   entry.in.id = entry.out.id = dataplane::no_port;
+  entry.recipe = model::recipe_of(vnf_class);
   entry.health = vnf_class.health;
   entry.rewrites = vnf_class.rewrites;
   entry.is_on_trial = !instance.former_nodes.empty();
@@ -298,7 +302,30 @@ void vnf_host::close_arms(const std::string& name) {
     send(agent, close_instance{name, known->second.in.id, known->second.out.id});
 }
 
-void vnf_host::watch_instance(const hosted_instance& entry) {
+void vnf_host::follow_class(const store::watch_event& event) {
+  if (event.what == store::watch_event::kind::erase)
+    classes_.erase(event.entry.key);
+  auto changed =
+      event.what == store::watch_event::kind::put ? model::decode<model::vnf_class>(event.entry.value) : std::nullopt;
+  if (!changed)
+    return;
+  classes_.insert_or_assign(event.entry.key, std::move(*changed));
+  for (auto& [name, entry] : hosted_)
+    if (entry.running && !leaving_.contains(name) && !ending_.contains(name) && take_health(entry))
+      watch_instance(entry);
+}
+
+bool vnf_host::take_health(hosted_instance& entry) const {
+  const auto now = classes_.find(model::keys::vnf_class(entry.instance.vnf_class));
+  if (!settings_.checks_functions || now == classes_.end() || now->second.health == entry.health ||
+      model::recipe_of(now->second) != entry.recipe)
+    return false;
+  entry.health = now->second.health;
+  return true;
+}
+
+void vnf_host::watch_instance(hosted_instance& entry) {
+  take_health(entry);
   if (entry.is_on_trial) // its status would take the place of that of the instance which the row names
     return look_later();
   vnf_monitor_settings settings;

@@ -11,6 +11,8 @@
 // What a move makes gets no flows, and is not said to run, before a check has come through it, if its class has
 // checks. Then it is on trial until its row says that it is here: it serves, but has no monitor; when the row says that
 // the move is off, it ends. No MANO could order that: it may have died, or not reach this node.
+// An instance is checked as the catalogue says now, unless its class is made of something else by then: the new check
+// may be one that only the new recipe lets through.
 
 #include "actors/edge/messages.hpp"
 #include "actors/edge/path_tags.hpp"
@@ -67,6 +69,8 @@ struct vnf_host_settings {
 /// An instance that is here or about to be, and its arms in the switch.
 struct hosted_instance {
   model::vnf_instance instance;
+  /// Of the class that it was made from.
+  std::uint64_t recipe = 0;
   model::health_check health;
   bool rewrites = false;
   dataplane::port_config in, out;
@@ -126,7 +130,10 @@ private:
   void open_again();
   void open_again(const std::string& name);
   void close_arms(const std::string& name);
-  void watch_instance(const hosted_instance& entry);
+  void watch_instance(hosted_instance& entry);
+  void follow_class(const store::watch_event& event);
+  /// Whether it is another one than before.
+  bool take_health(hosted_instance& entry) const;
   void terminate(const model::terminate_request& order, reply_promise promise);
   /// Packets so far, in and out by either arm.
   [[nodiscard]] std::uint64_t passed(const hosted_instance& entry) const;
@@ -152,6 +159,7 @@ private:
   hosted_instances& hosted_ = *kept_;
   caf::actor driver_actor_;
   actor_store store_;
+  std::map<std::string, model::vnf_class> classes_;
   std::map<std::string, opening> opening_;
   std::map<std::string, warm_up> warming_;
   std::map<std::string, departure> leaving_;

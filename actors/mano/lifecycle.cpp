@@ -1,7 +1,5 @@
 #include "actors/mano/lifecycle.hpp"
 
-#include "base/hash.hpp"
-
 #include <utility>
 
 namespace glocal::mano {
@@ -33,6 +31,12 @@ step stop(const model::vnf_instance& row, bool for_good) {
   return {step::order::stop, row.node, std::move(next)};
 }
 
+std::optional<step> follow_capacity(model::vnf_instance row, const model::vnf_class& vnf_class) {
+  if (!row.has_capacity_of_class || std::exchange(row.capacity, vnf_class.capacity) == vnf_class.capacity)
+    return std::nullopt;
+  return write(std::move(row), instance_phase::running);
+}
+
 /// What its phase asks for.
 std::optional<step> advance(const model::vnf_instance& row, const instance_view& view,
                             const model::vnf_class* vnf_class) {
@@ -56,11 +60,10 @@ std::optional<step> advance(const model::vnf_instance& row, const instance_view&
     if (view.is_dead)
       return stop(row, false);
     if (wants_to_move)
-      return !vnf_class->stateful || !vnf_class->transfer.take.empty() ? move(row, *vnf_class)
-                                                                       : write(row, instance_phase::draining);
+      return is_drained_to_move(*vnf_class) ? write(row, instance_phase::draining) : move(row, *vnf_class);
     if (view.is_replaceable && row.recipe != recipe_of(*vnf_class))
       return write(row, instance_phase::replacing);
-    return std::nullopt;
+    return follow_capacity(row, *vnf_class);
   }
   case instance_phase::draining:
     if (view.waits_for_flows())
@@ -82,17 +85,6 @@ std::optional<step> advance(const model::vnf_instance& row, const instance_view&
 }
 
 } // namespace
-
-std::uint64_t recipe_of(const model::vnf_class& vnf_class) {
-  auto hash = hash_text(vnf_class.driver);
-  for (const auto& command : vnf_class.setup)
-    hash = hash_text(command, hash);
-  hash = hash_text(vnf_class.command, hash);
-  if (vnf_class.ports)
-    for (const auto* port : {&vnf_class.ports->in, &vnf_class.ports->out})
-      hash = hash_text(port->interface + ' ' + to_string(port->address) + ' ' + to_string(port->peer), hash);
-  return hash | 1;
-}
 
 std::optional<step> next_step(const model::vnf_instance& row, const instance_view& view,
                               const model::vnf_class* vnf_class) {

@@ -5,6 +5,7 @@
 //   running   ─ it is to move ─ start it there → running (a class whose state can't be carried is drained first)
 //             ─ it is dead ─ stop → starting
 //             ─ its recipe changed, and another one serves → replacing
+//             ─ its class has another capacity → running, with that
 //   draining  ─ nothing crosses it → drained
 //   replacing ─ nothing crosses it ─ stop → starting
 //   ending    ─ nothing crosses it, and where it was it has ended ─ stop → gone
@@ -13,6 +14,7 @@
 // written by compare-and-set, so a MANO that dies between the two leaves nothing that the next one can't go on with.
 
 #include "actors/model/model.hpp"
+#include "actors/model/recipe.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -60,8 +62,10 @@ struct step {
   return row.phase == model::instance_phase::replacing || row.phase == model::instance_phase::ending;
 }
 
-/// What instances of a class are made of: driver, setup, command and ports. Never 0.
-[[nodiscard]] std::uint64_t recipe_of(const model::vnf_class& vnf_class);
+/// Its instances keep state that can't be carried.
+[[nodiscard]] inline bool is_drained_to_move(const model::vnf_class& vnf_class) noexcept {
+  return vnf_class.stateful && vnf_class.transfer.take.empty();
+}
 
 /// @param vnf_class of the instance, if it is still in the catalogue. @return nothing when all is as it should be.
 /// `then->rloc` of a move is its caller's to fill in.

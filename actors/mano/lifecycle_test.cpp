@@ -154,7 +154,8 @@ TEST_CASE("a recipe is what instances are made of, and nothing else") {
   CHECK(recipe_of(other) == recipe_of(plain));
   for (const auto& change : std::vector<std::function<void(model::vnf_class&)>>{
            [](auto& it) { it.driver = "process"; }, [](auto& it) { it.command = "forward"; },
-           [](auto& it) { it.setup.emplace_back("true"); }, [](auto& it) { it.ports.emplace(); }}) {
+           [](auto& it) { it.setup.emplace_back("true"); }, [](auto& it) { it.ports.emplace(); },
+           [](auto& it) { it.rewrites = true; }}) {
     other = plain;
     change(other);
     CHECK(recipe_of(other) != recipe_of(plain));

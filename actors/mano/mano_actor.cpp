@@ -275,7 +275,7 @@ mano::instance_view mano_actor::view_of(const known_instance& of) const {
   if (!of.row.takes_flows())
     out.is_quiet = is_quiet(of);
   else if (const auto* vnf_class = find_class(of.row.vnf_class);
-           vnf_class != nullptr && of.row.recipe != mano::recipe_of(*vnf_class))
+           vnf_class != nullptr && of.row.recipe != model::recipe_of(*vnf_class))
     out.is_replaceable = is_replaceable(of);
   return out;
 }

@@ -297,8 +297,8 @@ TEST_CASE("instances of a new recipe replace the old ones, one after the other")
     always_one &= !world.candidates("firewall").empty();
   }
   CHECK(always_one);
-  CHECK(world.instance("fw-1").recipe == mano::recipe_of(changed));
-  CHECK(world.instance("fw-2").recipe == mano::recipe_of(changed));
+  CHECK(world.instance("fw-1").recipe == model::recipe_of(changed));
+  CHECK(world.instance("fw-2").recipe == model::recipe_of(changed));
   CHECK(world.candidates("firewall") == names{"fw-1", "fw-2"});
 }
 

@@ -74,7 +74,7 @@ void mano_actor::add_instance(const model::vnf_class& vnf_class) {
   row.rloc = place->rloc;
   row.capacity = vnf_class.capacity;
   row.phase = instance_phase::starting;
-  row.is_scaled = true;
+  row.is_scaled = row.has_capacity_of_class = true;
   spdlog::info("class {}: one more instance, {} at {}", vnf_class.name, row.name, row.node);
   auto& known = instances_[row.name];
   known.row = row;

@@ -163,6 +163,7 @@ void write(schema::VnfInstance::Builder out, const vnf_instance& value) {
   write(out.initFormerNodes(static_cast<unsigned>(value.former_nodes.size())), value.former_nodes);
   out.setRecipe(value.recipe);
   out.setIsScaled(value.is_scaled);
+  out.setHasCapacityOfClass(value.has_capacity_of_class);
 }
 
 vnf_instance read(schema::VnfInstance::Reader in) {
@@ -171,7 +172,7 @@ vnf_instance read(schema::VnfInstance::Reader in) {
   return {read(in.getName()), read(in.getVnfClass()), read(in.getNode()),
           read(in.getRloc()), in.getCapacity(),       static_cast<instance_phase>(in.getPhase()),
           in.getGeneration(), read(in.getNextNode()), read(in.getFormerNodes()),
-          in.getRecipe(),     in.getIsScaled()};
+          in.getRecipe(),     in.getIsScaled(),       in.getHasCapacityOfClass()};
 }
 
 void write(schema::PolicyParameters::Builder out, const policy::settings& value) {

@@ -50,7 +50,7 @@ inline auto all() {
   vnf_instance fw1{"fw-1", "firewall", "dc1", *parse_ip("2001:db8::2"), 500, instance_phase::replacing, 4, "dc2"};
   fw1.former_nodes = {"dc3", "dc4"};
   fw1.recipe = 0x1234'5678'9abc'def0;
-  fw1.is_scaled = true;
+  fw1.is_scaled = fw1.has_capacity_of_class = true;
   return std::tuple{
       firewall,
       fw1,

@@ -172,10 +172,12 @@ struct vnf_instance {
   std::string next_node{};
   /// Where it was and may still be.
   std::vector<std::string> former_nodes{};
-  /// Of what it was made (mano::recipe_of).
+  /// Of what it was made (recipe.hpp).
   std::uint64_t recipe = 0;
   /// Made by the MANO for its class's scale, not named by an operator.
   bool is_scaled = false;
+  /// It has none of its own: `capacity` changes when its class's does.
+  bool has_capacity_of_class = false;
 
   /// Whether new flows may be sent to it.
   [[nodiscard]] bool takes_flows() const noexcept { return phase == instance_phase::running; }

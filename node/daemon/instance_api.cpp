@@ -27,7 +27,7 @@ constexpr auto instance_write_time = 5s;
 
 /// Whether it is made of something else than its class is now.
 bool is_outdated(const model::vnf_instance& instance, const model::vnf_class* of) {
-  return of != nullptr && instance.recipe != 0 && instance.recipe != mano::recipe_of(*of);
+  return of != nullptr && instance.recipe != 0 && instance.recipe != model::recipe_of(*of);
 }
 
 const node_config& edge_named(const cluster_config& config, const std::string& name) {
@@ -69,6 +69,16 @@ void move(model::vnf_instance& row, const model::vnf_class* of, const std::strin
   if (row.node == to)
     throw api_refusal{409, "'" + row.name + "' is at " + to + " already"};
   row.next_node = to;
+}
+
+/// One that is drained before it moves takes no new flows until its last has ended, which may be never.
+void require_stand_in(const model::vnf_instance& row, const model::vnf_class& of, const catalogue& now) {
+  const auto stands_in = [&](const model::vnf_instance& other) {
+    return other.vnf_class == row.vnf_class && other.name != row.name && other.takes_flows() && other.next_node.empty();
+  };
+  if (mano::is_drained_to_move(of) && row.takes_flows() && !of.scale && std::ranges::none_of(now.instances, stands_in))
+    throw api_refusal{409, "'" + row.name + "' is drained before it moves, as its class has no 'transfer', and no " +
+                               "other instance would take new flows; start one, or drain this one first"};
 }
 
 class instance_editor {
@@ -127,6 +137,7 @@ public:
     require_ports(edge, name, *of, now);
     model::vnf_instance row{name, vnf_class, edge.name, edge.underlay->rloc.address, of->capacity};
     row.phase = instance_phase::starting;
+    row.has_capacity_of_class = true;
     const auto done =
         execute(store::put_if_absent_op{store::table::instances, model::keys::instance(name), model::encode(row), 0});
     if (!done.ok())
@@ -199,8 +210,10 @@ void add_instance_api(api_handlers& to, caf::actor_system& system, runtime::tran
     return editor->order(call.body, [&editor](auto& row, const auto* of, const ordered_json& wanted, const auto& now) {
       const auto& edge = edge_named(editor->config(), text_in(wanted, "to"));
       move(row, of, edge.name);
-      if (of != nullptr)
-        require_ports(edge, row.name, *of, now);
+      if (of == nullptr)
+        return;
+      require_stand_in(row, *of, now);
+      require_ports(edge, row.name, *of, now);
     });
   };
   to.post_call["vnf/end"] = [editor](const api_call& call) {

@@ -1,5 +1,6 @@
 // What may befall a story's cluster. Each says what is out until all is mended: that alone excuses connections.
 
+#include "actors/mano/lifecycle.hpp"
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
 #include "actors/store/names.hpp"
@@ -250,18 +251,39 @@ void story::edit(store::table table, const std::string& key, Edit change) {
   (void)cluster.execute(store::compare_and_set_op{table, key, model::encode(row), got->found->version, 0});
 }
 
+bool story::is_spare(const std::string& instance) {
+  const auto vnf_class = instance.substr(0, instance.find('-'));
+  if (!mano::is_drained_to_move(*std::ranges::find(cluster.config.vnf_classes, vnf_class, &model::vnf_class::name)))
+    return true;
+  const auto rows = cluster.scan(store::table::instances);
+  return rows && std::ranges::any_of(*rows, [&](const store::entry& row) {
+           const auto other = model::decode<model::vnf_instance>(row.value).value();
+           return other.name != instance && other.vnf_class == vnf_class && other.takes_flows() &&
+                  other.next_node.empty();
+         });
+}
+
+/// Or its move is called off. As `glocal vnf move` does, it leaves no class without an instance that takes flows.
 void story::move_function() {
-  edit<model::vnf_instance>(store::table::instances, any(dice_, cluster.config.instances).name, [&](auto& row) {
+  const auto& instance = any(dice_, cluster.config.instances);
+  if (!is_spare(instance.name))
+    return;
+  edit<model::vnf_instance>(store::table::instances, instance.name, [&](auto& row) {
     const auto& to = any(dice_, all_edges);
-    row.next_node = to != row.node && row.takes_flows() ? to : "";
+    const bool took_flows = row.takes_flows();
+    if (row.phase == model::instance_phase::draining && !row.next_node.empty())
+      row.phase = model::instance_phase::running;
+    row.next_node = to != row.node && took_flows ? to : "";
     tell("{} is to move to '{}'", row.name, row.next_node);
   });
 }
 
 void story::drain_function() {
-  edit<model::vnf_instance>(store::table::instances, any(dice_, spare_instances), [&](auto& row) {
+  const auto& name = any(dice_, spare_instances);
+  const bool may_go = is_spare(name);
+  edit<model::vnf_instance>(store::table::instances, name, [&](auto& row) {
     using enum model::instance_phase;
-    if (row.phase == starting || row.phase == ending)
+    if (row.phase == starting || row.phase == ending || (row.takes_flows() && !may_go))
       return;
     row.phase = row.takes_flows() ? draining : running;
     row.next_node.clear();
@@ -277,6 +299,8 @@ void story::end_or_start_function() {
   const auto put = cluster.execute(store::put_if_absent_op{store::table::instances, name, model::encode(fresh), 0});
   if (put && put->ok())
     return tell("{} is to start at {}", name, at.name);
+  if (!is_spare(name))
+    return;
   edit<model::vnf_instance>(store::table::instances, name, [&](auto& row) {
     tell("{} is to end", name);
     row.phase = model::instance_phase::ending;
@@ -286,9 +310,14 @@ void story::end_or_start_function() {
 
 void story::change_class() {
   const auto& name = any(dice_, cluster.config.vnf_classes).name;
-  tell("class {} changes", name);
-  edit<model::vnf_class>(store::table::catalogue, model::keys::vnf_class(name),
-                         [](auto& row) { row.setup.emplace_back("true"); });
+  const bool takes_new_instances = dice_.chance(0.6);
+  tell("class {} gets {}", name, takes_new_instances ? "another set-up" : "other checks");
+  edit<model::vnf_class>(store::table::catalogue, model::keys::vnf_class(name), [&](auto& row) {
+    if (takes_new_instances)
+      row.setup.emplace_back("true");
+    else
+      ++row.health.port;
+  });
 }
 
 void story::begin_many() {

@@ -1,5 +1,4 @@
-// An operator changes the cluster file, and has nodes read it one after the other (docs/cluster-file.md, "Changing
-// it").
+// An operator changes a class, or has nodes read a changed cluster file (docs/cluster-file.md, "Changing it").
 
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
@@ -102,6 +101,22 @@ struct changing_network {
     REQUIRE(cluster.execute(store::put_op{store::table::instances, name, model::encode(instance), 0}));
   }
 
+  void change_class(const std::string& name, const std::function<void(model::vnf_class&)>& change) {
+    const auto key = model::keys::vnf_class(name);
+    auto now = model::decode<model::vnf_class>(row(store::table::catalogue, key).value().value).value();
+    change(now);
+    REQUIRE(cluster.execute(store::put_op{store::table::catalogue, key, model::encode(now), 0}));
+    pass(2s);
+  }
+  /// The instances that new flows are sent to, with their capacities.
+  [[nodiscard]] std::map<std::string, std::uint32_t> offered(const std::string& vnf_class) {
+    std::map<std::string, std::uint32_t> out;
+    const auto digest = model::decode<model::class_digest>(row(store::table::digests, vnf_class).value().value).value();
+    for (const auto& each : digest.candidates)
+      out[each.instance] = each.capacity;
+    return out;
+  }
+
   traffic users;
   simulated_cluster cluster;
 };
@@ -189,9 +204,34 @@ TEST_CASE("an edge whose clock has been set back is believed about its instances
   it.cluster.start("a");
   it.users.stuck.insert("fw-1");
   it.pass(5s);
-  const auto digest = model::decode<model::class_digest>(it.row(store::table::digests, "fw").value().value).value();
-  REQUIRE(digest.candidates.size() == 1);
-  CHECK(digest.candidates.front().instance == "fw-2");
+  CHECK_FALSE(it.offered("fw").contains("fw-1"));
+  CHECK(it.offered("fw").contains("fw-2"));
+}
+
+TEST_CASE("instances are checked as their class says now, unless they are made of something else") {
+  changing_network it;
+  it.cluster.kill("m");
+  const bool is_outdated = GENERATE(false, true);
+  it.change_class("fw", [&](model::vnf_class& now) {
+    now.health.failures = 100;
+    if (is_outdated)
+      now.setup.emplace_back("false");
+  });
+  if (GENERATE(false, true)) // its records have the class as it was
+    it.cluster.reload("a", file_with({}));
+  it.check_all_are_answered();
+  it.users.stuck.insert("fw-1");
+  it.pass(5s);
+  CHECK(it.offered("fw").contains("fw-1") == !is_outdated);
+  it.pass(10s);
+  CHECK_FALSE(it.offered("fw").contains("fw-1"));
+}
+
+TEST_CASE("instances follow their class's capacity, unless they have their own") {
+  changing_network it{{{"fw-2, class: fw", "fw-2, capacity: 7, class: fw"}}};
+  it.change_class("fw", [](model::vnf_class& now) { now.capacity = 500; });
+  CHECK(it.offered("fw") == std::map<std::string, std::uint32_t>{{"fw-1", 500}, {"fw-2", 7}});
+  it.check_all_are_answered();
 }
 
 TEST_CASE("an edge joins that no other node's file knows, serves its hosts, and has an instance made and ended") {

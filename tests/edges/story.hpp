@@ -37,6 +37,8 @@ private:
   void put_out(const std::string& what);
   [[nodiscard]] bool is_out(const std::string& what) const;
   void give_chain(model::service& to);
+  /// Of a class whose instances are drained to move: another one takes flows, and is not to move.
+  [[nodiscard]] bool is_spare(const std::string& instance);
   template <class Value, class Edit>
   void edit(store::table table, const std::string& key, Edit change);
 

@@ -74,6 +74,9 @@ def run(report, directory):
         eventually(lambda: glocal("store", "status", check=False).returncode == 0, "all slots have their copies", 60)
     report.check(eventually(lambda: is_served("subscriber"), "a new flow is served", 60), "an edge that only its own file knows does its work", "dc2")
 
+    refused = glocal("vnf", "move", "near-1", "--to", "dc1", check=False)
+    report.check("no other instance would take new flows" in refused.stderr, "the last instance of a class is not drained to move", f"exit {refused.returncode}")
+
     arrived = download.finish()
     report.check(arrived == web.sha256, "one connection has outlived all of it", f"SHA-256 {arrived[:16]}")
 

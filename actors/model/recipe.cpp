@@ -1,0 +1,20 @@
+#include "actors/model/recipe.hpp"
+
+#include "base/hash.hpp"
+
+namespace glocal::model {
+
+std::uint64_t recipe_of(const vnf_class& of) {
+  auto hash = hash_text(of.driver);
+  for (const auto& command : of.setup)
+    hash = hash_text(command, hash);
+  hash = hash_text(of.command, hash);
+  if (of.ports)
+    for (const auto* port : {&of.ports->in, &of.ports->out})
+      hash = hash_text(port->interface + ' ' + to_string(port->address) + ' ' + to_string(port->peer), hash);
+  if (of.rewrites)
+    hash = hash_text("rewrites", hash);
+  return hash | 1;
+}
+
+} // namespace glocal::model
