@@ -45,8 +45,8 @@ glocal_test(netns_driver_test LABEL netns SOURCES drivers/netns_driver_test.cpp 
 
 # Clusters on one machine.
 glocal_library(glocal_launcher
-  SOURCES launcher/cluster_state.cpp launcher/launcher.cpp launcher/local_etcd.cpp launcher/node_client.cpp launcher/sandbox.cpp
-          launcher/topology.cpp
+  SOURCES launcher/cluster_state.cpp launcher/launcher.cpp launcher/local_etcd.cpp launcher/node_address.cpp
+          launcher/node_client.cpp launcher/sandbox.cpp launcher/topology.cpp
   LINKS glocal_config glocal_credentials glocal_drivers PkgConfig::HTTPLIB)
 glocal_test(launcher_test SOURCES launcher/launcher_test.cpp LINKS glocal_launcher)
 

@@ -158,7 +158,10 @@ private:
       return false;
     if (address == subnet.address)
       return true;
-    return address.is_v4() && (address.v4_value() | (~std::uint32_t{0} << (32 - subnet.length))) == ~std::uint32_t{0};
+    if (!address.is_v4())
+      return false;
+    const auto host_bits = ~std::uint32_t{0} >> subnet.length;
+    return (address.v4_value() & host_bits) == host_bits;
   }
 
   /// Reports every claim inside an earlier one of its realm. Sorted, whatever encloses a prefix stands before it.

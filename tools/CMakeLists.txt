@@ -33,3 +33,8 @@ target_link_libraries(glocal-ddos-filter PRIVATE glocal_dpdk glocal_functions CL
 glocal_test(ddos_filter_test SOURCES ddos_filter_test.cpp LINKS glocal_capture glocal_dpdk glocal_drivers glocal_wire_testing)
 target_compile_definitions(ddos_filter_test PRIVATE DDOS_FILTER="$<TARGET_FILE:glocal-ddos-filter>")
 add_dependencies(ddos_filter_test glocal-ddos-filter)
+
+# What a real machine needs, besides the libraries' packages. The unit expects the prefix /usr.
+install(TARGETS glocal glocald glocal-ddos-filter)
+install(FILES ${CMAKE_SOURCE_DIR}/configs/glocald@.service DESTINATION lib/systemd/system)
+install(FILES ${CMAKE_SOURCE_DIR}/configs/cluster.schema.json DESTINATION share/glocal)

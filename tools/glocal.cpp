@@ -43,7 +43,8 @@ int main(int argc, char** argv) {
              "  glocal down\n\n"
              "Exit codes: 0 done, 1 failed, 2 usage, 3 invalid cluster file, 4 machine unfit, 5 timeout or\n"
              "unreachable, 6 no match, 7 partial, 130 interrupted.\n"
-             "State of running clusters is kept in $GLOCAL_RUN_DIR, else /tmp/glocal-UID.");
+             "State of running clusters is kept in $GLOCAL_RUN_DIR, else /tmp/glocal-UID.\n"
+             "A cluster on real machines is found by --cluster FILE, or by /etc/glocal/cluster.yaml.");
   int result = done;
 
   std::string file, what, cluster, host, text;

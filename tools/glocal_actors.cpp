@@ -212,7 +212,7 @@ int metrics(const std::string& cluster, const std::string& node) {
     return no_match;
   std::size_t reached = 0;
   for (const auto& one : *nodes) {
-    const auto text = node::ask_node(socket_of(*found.state, one), "/metrics", metrics_timeout);
+    const auto text = node::ask_node(address_of(*found.state, one), "/metrics", metrics_timeout);
     if (text) {
       std::cout << *text;
       ++reached;

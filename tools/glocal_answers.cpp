@@ -31,9 +31,9 @@ std::vector<answer> ask_each(const node::cluster_state& state, const std::vector
   const auto ask = [&](std::size_t index) {
     auto& into = out[index];
     into.node = nodes[index];
-    const auto socket = socket_of(state, into.node);
-    const auto said = post_body.empty() ? node::ask_node(socket, target, ask_timeout)
-                                        : node::tell_node(socket, target, post_body, ask_timeout);
+    const auto where = address_of(state, into.node);
+    const auto said = post_body.empty() ? node::ask_node(where, target, ask_timeout)
+                                        : node::tell_node(where, target, post_body, ask_timeout);
     if (said) {
       into.reachable = read(into, index, *said);
       if (!into.reachable)
@@ -118,7 +118,9 @@ std::optional<std::vector<std::string>> nodes_meant(const node::cluster_state& s
   return std::nullopt;
 }
 
-std::filesystem::path socket_of(const node::cluster_state& state, const std::string& node) {
+node::node_address address_of(const node::cluster_state& state, const std::string& node) {
+  if (const auto known = state.addresses.find(node); known != state.addresses.end())
+    return known->second;
   return node::socket_path(node::default_run_directory() / state.cluster, node);
 }
 

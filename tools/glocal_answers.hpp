@@ -46,7 +46,7 @@ struct answer {
 /// The one node of that name, or all for "". Nothing, and the reason printed, when there is none of that name.
 [[nodiscard]] std::optional<std::vector<std::string>> nodes_meant(const node::cluster_state& state,
                                                                   const std::string& node);
-[[nodiscard]] std::filesystem::path socket_of(const node::cluster_state& state, const std::string& node);
+[[nodiscard]] node::node_address address_of(const node::cluster_state& state, const std::string& node);
 
 /// Runs `once` on the running cluster the options mean; with `--watch` again every second until a signal.
 int repeated(const view_options& options, const std::function<int(const node::cluster_state&)>& once);

@@ -133,7 +133,7 @@ private:
   [[nodiscard]] std::string fetch(std::uint64_t slot, const std::string& from,
                                   const node::backup_writer::text_sink& write) const {
     const auto said =
-        node::fetch_from_node(socket_of(state_, from), "/api/v1/store/slot?slot=" + std::to_string(slot), slot_timeout,
+        node::fetch_from_node(address_of(state_, from), "/api/v1/store/slot?slot=" + std::to_string(slot), slot_timeout,
                               [&](std::string_view piece) { return !was_interrupted() && write(piece); });
     if (!said)
       return "node " + from + " is gone";

@@ -12,6 +12,7 @@
 #include <cerrno>
 #include <charconv>
 #include <cstdio>
+#include <cstdlib>
 #include <cstring>
 #include <iostream>
 #include <optional>
@@ -110,6 +111,34 @@ std::optional<std::string> cluster_to_stop(const std::string& what, int& code) {
   return std::nullopt;
 }
 
+/// That of configs/glocald@.service. Not for who has a run directory of their own, as tests do.
+std::optional<fs::path> file_of_this_machine() {
+  const fs::path file = "/etc/glocal/cluster.yaml";
+  std::error_code ignored;
+  return std::getenv("GLOCAL_RUN_DIR") == nullptr && fs::exists(file, ignored) ? std::optional{file} : std::nullopt;
+}
+
+/// @param launched those that run in sandboxes, where the file's addresses mean nothing.
+found_cluster find_by_file(const fs::path& file, const std::vector<node::cluster_state>& launched) {
+  std::error_code ignored;
+  node::cluster_state out;
+  out.config = fs::weakly_canonical(file, ignored);
+  if (const auto known = std::ranges::find(launched, out.config, &node::cluster_state::config); known != launched.end())
+    return {*known, done};
+  const auto config = node::load_cluster_file(file);
+  if (!config) {
+    print(config.error());
+    return {std::nullopt, invalid_config};
+  }
+  out.cluster = config->name;
+  out.phase = node::cluster_phase::running;
+  for (const auto& each : config->nodes) {
+    out.nodes.push_back(each.name);
+    out.addresses.emplace(each.name, node::locate(each));
+  }
+  return {std::move(out), done};
+}
+
 std::vector<std::string_view> names_of(const node::cluster_config& config) {
   std::vector<std::string_view> out;
   for (const auto& node : config.nodes)
@@ -133,6 +162,10 @@ void complain(const std::string& message) {
 found_cluster find_running(const std::string& name) {
   auto clusters = node::recorded_clusters(node::default_run_directory());
   std::erase_if(clusters, [](const auto& one) { return !one.alive(); });
+  if (looks_like_file(name))
+    return find_by_file(name, clusters);
+  if (const auto own = file_of_this_machine(); own && name.empty() && clusters.empty())
+    return find_by_file(*own, clusters);
   if (name.empty() && clusters.size() > 1) {
     complain("several clusters are up: " + names(clusters) + "; say which one with --cluster");
     return {std::nullopt, usage};
@@ -141,7 +174,7 @@ found_cluster find_running(const std::string& name) {
     if (name.empty() || one.cluster == name)
       return {one, done};
   complain(name.empty()
-               ? "no cluster is up; start one with 'glocal up FILE'"
+               ? "no cluster is up; start one with 'glocal up FILE', or name one on real machines with --cluster FILE"
                : "cluster '" + name + "' is not up" + (clusters.empty() ? "" : "; up are: " + names(clusters)));
   return {std::nullopt, no_match};
 }
@@ -238,6 +271,10 @@ int exec(const std::string& cluster, const std::string& host, const std::vector<
   auto found = find_running(cluster);
   if (!found.state)
     return found.code;
+  if (!found.state->holder) {
+    complain("cluster '" + found.state->cluster + "' was not started by 'glocal up'; log in to the machine instead");
+    return usage;
+  }
   auto& places = found.state->places;
   if (const auto moved = instance_place(*found.state, host); !moved.empty())
     places[host] = moved;

@@ -15,7 +15,7 @@ struct found_cluster {
   exit_code code = done;
 };
 
-/// The running cluster of that name, or the only one that runs for "".
+/// The cluster of that name or file; for "" the only one that `up` has started, or else this machine's own.
 [[nodiscard]] found_cluster find_running(const std::string& name);
 
 /// `glocal: message` on standard error.

@@ -75,8 +75,8 @@ void print_section(const std::string& text) {
 }
 
 void print_status(const node::cluster_state& state, const std::vector<answer>& answers) {
-  std::cout << "cluster " << state.cluster << " (" << state.config.string() << "), " << to_string(state.phase)
-            << "\n\n";
+  std::cout << "cluster " << state.cluster << " (" << state.config.string() << ")"
+            << (state.holder ? ", " + std::string{to_string(state.phase)} : "") << "\n\n";
   table nodes{{"NODE", "ROLES", "READY", "PID", "UPTIME", "PEERS UP", "TLS"}};
   table edges{{"EDGE", "FLOWS", "PACKET-INS", "EXACT HITS", "HELD", "SET-UP p50/p99 us", "DROPS"}};
   table instances{{"INSTANCE", "CLASS", "EDGE", "HEALTHY", "FLOWS", "PACKETS"}};

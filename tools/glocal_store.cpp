@@ -99,11 +99,18 @@ std::optional<store_nodes> store_nodes::find(const store_options& options, int& 
     code = usage;
     return std::nullopt;
   }
+  const auto first = nodes->front();
+  std::erase_if(*nodes, [&](const auto& name) { return !address_of(*found.state, name).obstacle.empty(); });
+  if (nodes->empty()) {
+    complain("node " + first + " can't be asked: " + address_of(*found.state, first).obstacle);
+    code = unreachable;
+    return std::nullopt;
+  }
   return store_nodes{*found.state, std::move(*nodes), options.timeout_s};
 }
 
-std::filesystem::path store_nodes::socket() const {
-  return socket_of(state_, name());
+node::node_address store_nodes::address() const {
+  return address_of(state_, name());
 }
 
 store_nodes::reply store_nodes::call(const std::string& target, const std::optional<std::string>& body, bool is_safe) {
@@ -111,7 +118,7 @@ store_nodes::reply store_nodes::call(const std::string& target, const std::optio
   reply out;
   for (std::size_t tries = 1;; ++tries) {
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(end - clock::now());
-    const auto said = node::call_node(socket(), target, body, std::max<std::chrono::milliseconds>(left, 50ms));
+    const auto said = node::call_node(address(), target, body, std::max<std::chrono::milliseconds>(left, 50ms));
     out = {};
     if (said) {
       out.status = said->status;
@@ -126,7 +133,7 @@ store_nodes::reply store_nodes::call(const std::string& target, const std::optio
       out.unknown = said.error() == node::call_failure::unknown;
       out.failure =
           "node " + name() +
-          (out.unknown ? " did not answer: the outcome is unknown" : " can't be reached at " + socket().string());
+          (out.unknown ? " did not answer: the outcome is unknown" : " can't be reached at " + to_string(address()));
       if (out.unknown && !is_safe)
         return out;
     }
@@ -265,7 +272,7 @@ public:
       event_reader reader;
       bool heard = false;
       const auto said = node::stream_node(
-          nodes.socket(), target(), stream_silence,
+          nodes.address(), target(), stream_silence,
           [&](std::string_view piece) {
             heard = true;
             for (const auto& event : reader.feed(piece))

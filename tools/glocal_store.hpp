@@ -95,7 +95,7 @@ public:
   /// when `is_safe`. Returns when `timeout_s` have passed, or a signal came.
   [[nodiscard]] reply call(const std::string& target, const std::optional<std::string>& body, bool is_safe);
 
-  [[nodiscard]] std::filesystem::path socket() const;
+  [[nodiscard]] node::node_address address() const;
   /// The present node failed: another one is next.
   void next() { at_ = (at_ + 1) % nodes_.size(); }
   [[nodiscard]] const std::string& name() const { return nodes_[at_]; }

@@ -10,6 +10,7 @@
 // is not ours, or lets others in, is refused.
 
 #include "base/expected.hpp"
+#include "node/launcher/node_address.hpp"
 #include "node/launcher/sandbox.hpp"
 
 #include <filesystem>
@@ -39,6 +40,8 @@ struct cluster_state {
   std::map<std::string, std::string> places;
   std::optional<process_identity> holder;
   bool user_namespace = false;
+  /// Of a cluster that is only known by its file, and so has no holder; never recorded.
+  std::map<std::string, node_address> addresses;
 
   [[nodiscard]] std::optional<sandbox> place() const {
     return holder ? std::optional{sandbox{*holder, user_namespace}} : std::nullopt;

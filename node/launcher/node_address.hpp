@@ -1,0 +1,34 @@
+#pragma once
+// Where a node's API is, as seen from this machine (docs/api.md, "Where").
+
+#include "node/config.hpp"
+
+#include <filesystem>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace glocal::node {
+
+/// One of a socket, an endpoint, and why there is neither.
+struct node_address {
+  node_address() = default;
+  // NOLINTNEXTLINE(google-explicit-constructor): most callers have a socket.
+  node_address(std::filesystem::path unix_socket) : socket{std::move(unix_socket)} {}
+
+  std::filesystem::path socket;
+  std::optional<endpoint> tcp;
+  /// To show at `tcp`; empty: none.
+  std::string token;
+  /// For people, with what to do.
+  std::string obstacle;
+};
+
+/// For messages: never the token.
+[[nodiscard]] std::string to_string(const node_address& where);
+
+/// Of a node that `glocal up` has not started: its socket where it runs on this machine, else its `api`.
+/// Reads $GLOCAL_RUN_DIR, $GLOCAL_TOKEN_FILE and the token's file.
+[[nodiscard]] node_address locate(const node_config& node);
+
+} // namespace glocal::node

@@ -1,0 +1,128 @@
+"""Commands reach nodes that `glocal up` has not started, by their cluster file: one by its socket, two over TCP with a token.
+Usage: real_machines_test.py GLOCAL GLOCALD"""
+
+import json
+import os
+import pathlib
+import shutil
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+
+GLOCAL, GLOCALD = sys.argv.pop(1), sys.argv.pop(1)
+STORES = ("s1", "s2", "s3")
+# The edge is on another machine, and its 127.0.0.2 is not this one's.
+CLUSTER = """cluster: real
+management: 0.0.0.0/0
+security: {tls: off}
+underlay: {routers: [r]}
+store: {slots: 4}
+nodes:
+  - {name: e1, roles: [edge, mano], control: "192.0.2.1:7400", api: {listen: "127.0.0.2:API"}, underlay: {router: r, rloc: "fd00::2/64", gateway: "fd00::1"}}
+  - {name: s1, roles: [store], control: "127.0.0.1:PORT"}
+  - {name: s2, roles: [store], control: "127.0.0.2:PORT", api: {listen: "127.0.0.2:API", token_file: token}}
+  - {name: s3, roles: [store], control: "127.0.0.3:PORT", api: {listen: "0.0.0.0:ANY", token_file: token}}
+"""
+
+
+class RealMachines(unittest.TestCase):
+    def setUp(self):
+        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        text = CLUSTER
+        for name in ("PORT", "API", "ANY"):
+            held = self.enterContext(socket.socket())
+            held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            held.bind(("0.0.0.0", 0))
+            text = text.replace(name, str(held.getsockname()[1]))
+        self.file = self.root / "cluster.yaml"
+        self.file.write_text(text)
+        self.token("token", "a-token-of-this-cluster")
+        subprocess.run([GLOCAL, "check", self.file], check=True, stdout=subprocess.DEVNULL)
+        self.nodes = {}
+        self.addCleanup(lambda: self.stop(*self.nodes))
+        self.start(*STORES)
+        self.await_status("healthy", lambda done: done.returncode == 0)
+
+    def token(self, name, word):
+        (self.root / name).touch(0o600)
+        (self.root / name).write_text(word)
+        return str(self.root / name)
+
+    def start(self, *names):
+        for name in names:
+            run = self.root / ("run" if name == "s1" else "elsewhere") / name
+            self.nodes[name] = subprocess.Popen([GLOCALD, "--config", self.file, "--node", name, "--run-dir", run, "--data-dir", self.root / name],
+                                                stderr=subprocess.DEVNULL)
+
+    def stop(self, *names):
+        for name in names:
+            self.nodes[name].kill()
+            self.nodes[name].wait()
+
+    def command(self, *words, **environment):
+        return {"args": [GLOCAL, *words, "--cluster", self.file], "text": True,
+                "env": os.environ | {"GLOCAL_RUN_DIR": str(self.root / "run")} | environment}
+
+    def glocal(self, *words, expect=0, **environment):
+        done = subprocess.run(**self.command(*words, **environment), capture_output=True, timeout=120)
+        if expect is not None:
+            self.assertEqual(done.returncode, expect, done.stdout + done.stderr)
+        return done
+
+    def await_status(self, what, holds):
+        end = time.monotonic() + 60
+        while not holds(done := self.glocal("store", "status", expect=None)):
+            self.assertLess(time.monotonic(), end, f"not {what}: {done.stdout}{done.stderr}")
+
+    def test_status_has_all_that_can_be_asked_and_says_why_not_the_rest(self):
+        done = self.glocal("status", "-o", "json", expect=7)
+        self.assertEqual({node["node"] for node in json.loads(done.stdout)["nodes"] if node.get("pid")}, set(STORES))
+        self.assertIn("e1 is unreachable: it is on another machine", done.stderr)
+        self.assertIn("another machine", self.glocal("get", "user", "k", "--node", "e1", expect=5).stderr)
+
+    def test_rows_are_written_read_and_watched_at_each_node(self):
+        for name in STORES:
+            self.glocal("put", "user", "k", name, "--node", name)
+            self.assertEqual(self.glocal("get", "user", "k").stdout.strip(), name)
+            with subprocess.Popen(**self.command("watch", "user", "k", "--node", name, "-o", "json"), stdout=subprocess.PIPE) as watch:
+                first = watch.stdout.readline()
+                watch.terminate()
+            self.assertEqual(json.loads(first)["value"], name)
+
+    def test_a_wrong_or_missing_token_is_said(self):
+        wrong = self.token("wrong", "the-token-of-another-cluster")
+        self.assertIn("s2 is unreachable: http://127.0.0.2", self.glocal("status", expect=7, GLOCAL_TOKEN_FILE=wrong).stderr)
+        self.assertIn("token", self.glocal("get", "user", "k", "--node", "s3", expect=1, GLOCAL_TOKEN_FILE=wrong).stderr)
+        self.assertIn("its token", self.glocal("get", "user", "k", "--node", "s3", expect=5, GLOCAL_TOKEN_FILE="/nowhere").stderr)
+
+    def test_a_dead_node_gives_up_the_register(self):
+        self.glocal("put", "user", "k", "kept")
+        self.stop("s1")
+        self.glocal("store", "drain", "s1", "--register-only")
+        self.assertEqual(self.glocal("get", "user", "k", "--timeout", "60").stdout.strip(), "kept")
+
+    def test_a_backup_is_restored_into_a_new_store_which_knows_a_directory_of_the_former_one(self):
+        self.glocal("put", "user", "k", "saved")
+        self.glocal("store", "backup", self.root / "backup")
+        self.glocal("put", "user", "k", "of the former store")
+        self.stop(*STORES)
+        for name in STORES:
+            (self.root / name).rename(self.root / f"former-{name}")
+        self.start(*STORES)
+        self.await_status("healthy", lambda done: done.returncode == 0)
+        self.glocal("store", "restore", self.root / "backup", "--overwrite")
+
+        self.stop("s3")
+        shutil.rmtree(self.root / "s3")
+        (self.root / "former-s3").rename(self.root / "s3")
+        self.start("s3")
+        self.await_status("said", lambda done: "directories of different stores" in done.stdout)
+        for name in STORES:
+            self.assertEqual(self.glocal("get", "user", "k", "--node", name, "--timeout", "60").stdout.strip(), "saved")
+
+
+if __name__ == "__main__":
+    unittest.main()
