@@ -22,6 +22,7 @@ template <class Value>
 std::vector<Value> rows_of(simulated_cluster& cluster, store::table table) {
   std::vector<Value> out;
   const auto rows = cluster.scan(table).value();
+  out.reserve(rows.size());
   for (const auto& row : rows)
     out.push_back(model::decode<Value>(row.value).value());
   return out;
@@ -124,11 +125,11 @@ void check_instances(simulated_cluster& cluster) {
   for (const auto& edge : all_edges) {
     const auto& machine = cluster.machines.at(edge);
     for (const auto& [name, function] : machine.functions->running)
-      running.insert(name + " at " + edge);
+      running.insert(fmt::format("{} at {}", name, edge));
     const auto monitors = names::vnf_monitor(edge, "");
     for (const auto& [name, actor] : machine.transport.directory->entries())
       if (name.starts_with(monitors))
-        watched.insert(name.substr(monitors.size()) + " at " + edge);
+        watched.insert(fmt::format("{} at {}", name.substr(monitors.size()), edge));
     INFO(edge);
     REQUIRE(cluster.state_of(edge, names::switch_agent(edge))["instances_here"] ==
             std::to_string(machine.functions->running.size()));
@@ -160,7 +161,7 @@ void check_places(simulated_cluster& cluster) {
   for (const auto& edge : all_edges)
     for (const auto& attachment : cluster.machines.at(edge).config->attachments)
       for (const auto& prefix : attachment.prefixes)
-        attached.insert(to_string(prefix) + " at " + edge);
+        attached.insert(fmt::format("{} at {}", to_string(prefix), edge));
   REQUIRE(mapped == attached);
 }
 
@@ -197,7 +198,7 @@ TEST_CASE("whatever befalls the edges, flows keep to their chains, go on afterwa
     it.begin_connection();
   it.pass(15s);
   tell_state(it);
-  REQUIRE(it.users.wrongs == std::vector<std::string>{});
+  REQUIRE_THAT(it.users.wrongs, Catch::Equals(std::vector<std::string>{}));
   if (!it.forgets_flows())
     check_connections(it);
 
@@ -208,7 +209,7 @@ TEST_CASE("whatever befalls the edges, flows keep to their chains, go on afterwa
     each.is = stage::over;
   it.has_chatter = false;
   it.pass(it.cluster.config.flow.established_timeout + 2 * it.cluster.config.flow.idle_timeout);
-  REQUIRE(it.users.wrongs == std::vector<std::string>{});
+  REQUIRE_THAT(it.users.wrongs, Catch::Equals(std::vector<std::string>{}));
   check_nothing_is_left(it.cluster);
   check_instances(it.cluster);
   check_places(it.cluster);

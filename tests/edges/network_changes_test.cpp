@@ -90,7 +90,7 @@ struct changing_network {
       INFO(to_string(each.tuple));
       REQUIRE(cluster.now() - each.answered < 1s);
     }
-    REQUIRE(users.wrongs == std::vector<std::string>{});
+    REQUIRE_THAT(users.wrongs, Catch::Equals(std::vector<std::string>{}));
   }
   [[nodiscard]] std::optional<store::entry> row(store::table in, const std::string& key) {
     return cluster.execute(store::get_op{in, key}).value().found;
