@@ -41,7 +41,7 @@ struct cluster_state {
   std::optional<process_identity> holder;
   bool user_namespace = false;
   /// Of a cluster that is only known by its file, and so has no holder; never recorded.
-  std::map<std::string, node_address> addresses;
+  std::map<std::string, node_address> addresses{};
 
   [[nodiscard]] std::optional<sandbox> place() const {
     return holder ? std::optional{sandbox{*holder, user_namespace}} : std::nullopt;
