@@ -18,7 +18,14 @@ inline std::map<std::filesystem::path, std::uintmax_t> synced_bytes;
 
 /// Copies an engine's directory, and of its log files what was synced.
 inline void copy_as_synced(const std::filesystem::path& from, const std::filesystem::path& to) {
-  std::filesystem::copy(from, to);
+  // RocksDB deletes files in the background: a copy in which one went is of no single moment.
+  std::error_code failure;
+  do {
+    std::filesystem::remove_all(to);
+    std::filesystem::copy(from, to, failure);
+  } while (failure == std::errc::no_such_file_or_directory && std::filesystem::exists(from));
+  if (failure)
+    throw std::filesystem::filesystem_error{"cannot copy", from, to, failure};
   const std::lock_guard lock{synced_mutex};
   for (const auto& file : std::filesystem::directory_iterator{to})
     if (const auto name = file.path().filename(); name.extension() == ".log")

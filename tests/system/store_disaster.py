@@ -60,6 +60,7 @@ def run(report, directory):
     mappings = keys_of("mappings")
     replace_disks(STORES)
     report.check(not has_row(), "a store whose disks are all new is empty", "")
+    eventually(lambda: glocal("service", "show", "web", check=False).returncode == 0, "the MANO has begun the catalogue again", 60)
     report.check(eventually(is_served, "a new flow is served", 60), "edges that ran all the while serve new flows with it", "")
     eventually(lambda: keys_of("mappings") >= mappings, "edges publish their hosts again", 60)
     glocal("service", "rm", "web")
