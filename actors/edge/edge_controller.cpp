@@ -161,7 +161,7 @@ void edge_controller::publish_mappings() {
 }
 
 /// Its address is an EID like all others, with another locator from now on: identity apart from location. The row is
-/// all that is known of it, and is never written again: the host may be elsewhere by then. Its next packet asks anew.
+/// all that is known of it, and is never put back: the host may be elsewhere by then. Its next packet asks anew.
 void edge_controller::welcome(const visitor_news& host) {
   const auto eid = ip_prefix::make(host.address, host.address.bits());
   const model::eid_mapping here{host.tenant, eid, settings_.node, settings_.rloc, std::nullopt, host.attachment};

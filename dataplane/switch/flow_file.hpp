@@ -5,7 +5,7 @@
 // A record is written aside from its *seal*, a checksum that is zeroed first and written last: a process that ends
 // between any two instructions leaves records that are whole or unsealed, and only sealed ones are read. The file is
 // input like any other: every value is checked before it is used, and what does not fit is left out and counted.
-// Invariant: a file is read only by the configuration, boot and layout that wrote it; otherwise it is made anew.
+// Invariant: a file is read only by the fingerprint, boot and layout that wrote it; otherwise it is made anew.
 // Threading: one thread.
 
 #include "dataplane/exact_match/mapped_file.hpp"

@@ -1,5 +1,5 @@
 #pragma once
-// Where a node's API is, as seen from this machine (docs/api.md, "Where").
+// Where a node's API is, as seen from this machine (docs/api.md, "Commands on real machines").
 
 #include "node/config.hpp"
 
