@@ -92,6 +92,7 @@ std::vector<runtime::child_spec> edge_children(edge_surroundings in) {
     settings.reserve = reserve;
     settings.left_rows = here->left_rows;
     settings.rloc = here->self.underlay->rloc.address;
+    settings.presumed_services = here->config.services;
     for (const auto& attachment : here->self.attachments)
       for (const auto& prefix : attachment.prefixes)
         settings.mappings.push_back({attachment.tenant, prefix, here->self.name, here->self.underlay->rloc.address});

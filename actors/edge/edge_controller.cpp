@@ -1,6 +1,7 @@
 #include "actors/edge/edge_controller.hpp"
 
 #include "actors/edge/service_module.hpp"
+#include "actors/model/catalogue_keys.hpp"
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
 #include "base/hash.hpp"
@@ -39,6 +40,8 @@ edge_controller::edge_controller(caf::actor_config& config, edge_controller_sett
   for (const auto& mapping : settings_.mappings)
     mappings_.emplace(model::keys::mapping(mapping.tenant, mapping.eid), mapping);
   lose_mappings();
+  for (const auto& service : settings_.presumed_services)
+    presumed_.emplace(service.name, service);
 }
 
 caf::behavior edge_controller::make_behavior() {
@@ -50,6 +53,10 @@ caf::behavior edge_controller::make_behavior() {
       [this](runtime::sweep_atom) { fill_reserve(); },
       [this](runtime::tick_atom) { lease_held_ ? renew_lease() : grant_lease(); },
       [this](caf::update_atom) { reconcile(); },
+      [this](runtime::wake_atom) {
+        is_checking_ = false;
+        reconcile();
+      },
       [this](const agent_started&) { bind(); },
       [this](const visitor_news& host) { welcome(host); },
       [this](const mapping_erased& row) {
@@ -206,13 +213,31 @@ void edge_controller::watch_catalogue() {
     }
     if (event.what != watch_event::kind::put && event.what != watch_event::kind::erase)
       return;
-    if (event.entry.key.starts_with(model::keys::all_services))
+    if (event.entry.key == model::keys::seeded) {
+      is_seeded_ = true;
+    } else if (event.entry.key.starts_with(model::keys::all_services)) {
       follow(services_, model::keys::all_services);
-    else if (event.entry.key.starts_with(model::keys::all_vnf_classes))
+      presumed_.erase(event.entry.key.substr(model::keys::all_services.size()));
+    } else if (event.entry.key.starts_with(model::keys::all_vnf_classes)) {
       follow(classes_, model::keys::all_vnf_classes);
+    }
     if (catalogue_live_)
       send(this, caf::update_atom::value);
   });
+}
+
+/// Rows of different slots come in any order: a service may be on its way when the watch says that all are written.
+void edge_controller::check_presumed() {
+  if (std::exchange(is_checking_, true))
+    return;
+  const auto name = presumed_.begin()->first;
+  store_.get(store::table::catalogue, model::keys::service(name),
+             [this, name](const expected<store::op_result, store::store_error>& row) {
+               if (!row || row->found)
+                 return (void)delayed_send(this, grant_pause, runtime::wake_atom_v);
+               presumed_.erase(name);
+               send(this, runtime::wake_atom_v);
+             });
 }
 
 void edge_controller::watch_paths() {
@@ -235,6 +260,7 @@ void edge_controller::watch_paths() {
 
 std::map<std::string, model::service> edge_controller::wanted_services() const {
   auto wanted = services_;
+  wanted.insert(presumed_.begin(), presumed_.end());
   for (const auto& [name, its] : paths_)
     if (const auto [removed, is_new] = wanted.try_emplace(name); is_new) {
       removed->second.name = name;
@@ -244,6 +270,11 @@ std::map<std::string, model::service> edge_controller::wanted_services() const {
 }
 
 void edge_controller::reconcile() {
+  if (is_seeded_ && !presumed_.empty()) {
+    check_presumed();
+    if (!is_reconciled_) // what the operator has removed does not come back for a moment
+      return;
+  }
   const auto wanted = wanted_services();
   std::set<std::string> gone;
   for (const auto& [name, binding] : bound_)
@@ -327,10 +358,11 @@ runtime::state_entries edge_controller::state_summary() const {
   std::string services;
   for (const auto& [name, binding] : bound_)
     services += (services.empty() ? "" : " ") + name;
-  return {{"ready", lease_held_ && unpublished_.empty() && !is_publishing_ && catalogue_live_ ? "true" : "false"},
+  return {{"ready", lease_held_ && unpublished_.empty() && !is_publishing_ && is_reconciled_ ? "true" : "false"},
           {"lease_held", lease_held_ ? "true" : "false"},
           {"leases_lost", std::to_string(leases_lost_)},
           {"services", services},
+          {"services_presumed", std::to_string(presumed_.size())},
           {"mappings", std::to_string(mappings_.size())}};
 }
 

@@ -5,6 +5,8 @@
 // all of it is published again. Service modules follow the catalogue: the MANO need not be there for an edge to start.
 // A service that was removed keeps a module, without rules, for as long as the store has a path of it: its flows go on,
 // and their rows need somebody.
+// The catalogue of a new store is empty until a MANO has begun it with the cluster file's services. Until then the edge
+// presumes those of its own file: "no services" would let their flows pass without their chains.
 
 #include "actors/edge/left_rows.hpp"
 #include "actors/edge/messages.hpp"
@@ -40,6 +42,8 @@ struct edge_controller_settings {
   /// The EIDs attached here, and where hosts are that appear here.
   std::vector<model::eid_mapping> mappings;
   ip_address rloc;
+  /// Of the cluster file.
+  std::vector<model::service> presumed_services;
 };
 
 class edge_controller : public runtime::observed_actor {
@@ -70,6 +74,7 @@ private:
   void welcome(const visitor_news& host);
 
   void watch_catalogue();
+  void check_presumed();
   void watch_paths();
   [[nodiscard]] std::map<std::string, model::service> wanted_services() const;
   void reconcile();
@@ -86,13 +91,15 @@ private:
   std::map<std::string, model::eid_mapping> mappings_;
   std::set<std::string> unpublished_;
   bool lease_held_ = false, is_publishing_ = false, catalogue_live_ = false, is_reconciled_ = false;
+  bool is_seeded_ = false, is_checking_ = false;
   /// Of what is attached: this process's, as the next may have other attachments. Of visitors: the edge's.
   lasting_lease eid_lease_, visitor_lease_;
   /// Keys of visitors' rows that are on their way to the store.
   std::set<std::string> welcoming_;
   /// Times the lease ran out.
   std::uint64_t leases_lost_ = 0;
-  std::map<std::string, model::service> services_;
+  /// Of the catalogue; and those of the cluster file that it has said nothing of.
+  std::map<std::string, model::service> services_, presumed_;
   std::map<std::string, model::vnf_class> classes_;
   /// By service, of those that have any: its paths and their tenants.
   std::map<std::string, std::map<model::path_id, model::tenant_id>> paths_;

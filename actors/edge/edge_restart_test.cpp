@@ -1,6 +1,7 @@
 // Actors of an edge that start while its switch has been running.
 
 #include "actors/edge/edge_world_test.hpp"
+#include "actors/model/catalogue_keys.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -76,6 +77,36 @@ TEST_CASE("the switch has rules once the catalogue is known, even if that is emp
   }
   w.pass(1s);
   CHECK(w.fast_path.all<dataplane::set_classifier>().empty());
+}
+
+TEST_CASE("the services of the cluster file count until a MANO has begun the catalogue, and no longer") {
+  world w;
+  const auto module = edge_names::service_module("e1", "web");
+  const auto start_again = [&] {
+    w.fast_path.orders.clear();
+    caf::anon_send_exit(w.e1.directory->find(edge_names::controller("e1")), caf::exit_reason::kill);
+    w.pass(1s);
+  };
+  const auto begin_catalogue = [&] { w.put(store::table::catalogue, std::string{model::keys::seeded}, "m"); };
+  w.services_of_the_file = {w.web};
+  start_again();
+  const auto presumed = w.e1.directory->find(module);
+  REQUIRE(presumed);
+  SECTION("it has them") {
+    w.publish_service();
+    begin_catalogue();
+    w.pass(1s);
+    CHECK(w.e1.directory->find(module) == presumed);
+    REQUIRE(w.execute(store::erase_op{store::table::catalogue, model::keys::service("web")}).ok());
+  }
+  SECTION("the MANO's file has others") {
+    begin_catalogue();
+  }
+  w.pass(1s);
+  CHECK_FALSE(w.e1.directory->find(module));
+  start_again();
+  CHECK_FALSE(w.e1.directory->find(module));
+  CHECK(w.fast_path.all<dataplane::set_classifier>().size() == 1); // not with the service first
 }
 
 TEST_CASE("a new controller ends the module of a service that went meanwhile") {

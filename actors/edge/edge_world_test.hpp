@@ -210,6 +210,7 @@ struct world {
     });
     add(edge_names::controller("e1"), [this, controller](caf::local_actor& parent) mutable {
       controller.lease = lease;
+      controller.presumed_services = services_of_the_file;
       return parent.spawn<edge_controller>(controller, caf::actor_cast<caf::actor>(&parent), e1_client, e1.directory);
     });
     supervisor = simulation.own(simulation.system().spawn<runtime::supervisor>("edge/e1", runtime::supervisor_options{},
@@ -278,8 +279,9 @@ struct world {
     return found ? model::decode<model::flow_record>(found->value) : std::nullopt;
   }
 
-  /// Of the edge's process: the next controller has it.
+  /// Of the edge's process: the next controller has them.
   store::lease_id lease = 77;
+  std::vector<model::service> services_of_the_file;
   runtime::simulation simulation;
   runtime::transport e1 = simulation.node("e1"), s1 = simulation.node("s1");
   std::shared_ptr<const store::hash_ring> ring =

@@ -60,7 +60,18 @@ node::cluster_config file_with(const file_edits& edits) {
 struct changing_network {
   enum : std::uint8_t { at_home, in_second_subnet, server };
 
+  struct without_mano {};
+
   explicit changing_network(const file_edits& first = {}) : cluster{file_with(first), {}, 1, users} {
+    begin();
+    check_all_are_answered();
+  }
+  explicit changing_network(without_mano) : cluster{file_with({}), {}, 1, users} {
+    cluster.kill("m");
+    begin();
+  }
+
+  void begin() {
     spdlog::set_level(spdlog::level::off);
     users.cluster = &cluster;
     users.is_lost = [](const std::string&) { return false; };
@@ -69,7 +80,6 @@ struct changing_network {
     pass(8s);
     for (int i = 0; i < 6; ++i)
       connect(i % 2 == 0 ? at_home : in_second_subnet);
-    check_all_are_answered();
   }
 
   void connect(std::size_t client) {
@@ -129,6 +139,21 @@ const file_edits with_new_edge{
                    "     attachments: [{name: hosts, interface: eth1, gateway: 10.5.0.1/24}]}\ninstances:"}};
 
 } // namespace
+
+TEST_CASE("no flow of a service passes while a new store waits for its first MANO; all others do") {
+  changing_network it{changing_network::without_mano{}};
+  REQUIRE_FALSE(it.row(store::table::catalogue, model::keys::service("web")));
+  auto& other = it.users.connections.back();
+  other.tuple.destination_port = 22;
+  other.service.clear();
+  it.users.services[""].emplace_back(); // no chain
+  it.pass(5s);
+  for (const auto& each : it.users.connections)
+    CHECK((it.cluster.now() - each.answered < 1s) == each.service.empty());
+  it.cluster.start("m");
+  it.pass(8s);
+  it.check_all_are_answered();
+}
 
 TEST_CASE("an edge gets another attachment and loses it again, and connections that are silent meanwhile go on") {
   changing_network it;
