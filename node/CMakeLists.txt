@@ -6,7 +6,7 @@ glocal_library(glocal_config
   SOURCES config.cpp config_catalogue.cpp config_catalogue_check.cpp config_check.cpp config_lisp.cpp config_load.cpp config_policy.cpp config_report.cpp config_store.cpp
           yaml_reader.cpp yaml_tree.cpp
   LINKS glocal_base glocal_model glocal_policy yaml-cpp)
-glocal_test(config_test SOURCES config_attachment_test.cpp config_chain_test.cpp config_lisp_test.cpp config_class_test.cpp config_policy_test.cpp config_store_test.cpp config_test.cpp LINKS glocal_config)
+glocal_test(config_test SOURCES config_api_test.cpp config_attachment_test.cpp config_chain_test.cpp config_lisp_test.cpp config_class_test.cpp config_policy_test.cpp config_store_test.cpp config_test.cpp LINKS glocal_config)
 target_compile_definitions(config_test PRIVATE GLOCAL_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 glocal_fuzzer(config_fuzz SOURCES config_fuzz.cpp LINKS glocal_config)
 
@@ -19,6 +19,9 @@ glocal_test(catalogue_test SOURCES catalogue/catalogue_test.cpp LINKS glocal_cat
 # What nodes prove themselves with: certificates, tokens.
 glocal_library(glocal_credentials SOURCES credentials.cpp LINKS glocal_config glocal_tls)
 glocal_test(credentials_test SOURCES credentials_test.cpp LINKS glocal_credentials)
+
+# Connections of the HTTP API, at both ends.
+glocal_library(glocal_api_socket SOURCES api_socket.cpp LINKS glocal_config glocal_tls)
 
 # An edge as its cluster file wants it, and what its packets did in JSON: for running nodes and for replays.
 glocal_library(glocal_edge_node
@@ -47,7 +50,7 @@ glocal_test(netns_driver_test LABEL netns SOURCES drivers/netns_driver_test.cpp 
 glocal_library(glocal_launcher
   SOURCES launcher/cluster_state.cpp launcher/launcher.cpp launcher/local_etcd.cpp launcher/node_address.cpp
           launcher/node_client.cpp launcher/sandbox.cpp launcher/topology.cpp
-  LINKS glocal_config glocal_credentials glocal_drivers PkgConfig::HTTPLIB)
+  LINKS glocal_api_socket glocal_config glocal_credentials glocal_drivers PkgConfig::HTTPLIB)
 glocal_test(launcher_test SOURCES launcher/launcher_test.cpp LINKS glocal_launcher)
 
 # Backups of the store as directories.

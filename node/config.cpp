@@ -73,6 +73,13 @@ bool node_config::has(role wanted) const noexcept {
   return std::find(roles.begin(), roles.end(), wanted) != roles.end();
 }
 
+std::vector<ip_address> node_config::api_addresses() const {
+  std::vector out{control.address};
+  if (api && !api->listen.address.is_unspecified() && api->listen.address != control.address)
+    out.push_back(api->listen.address);
+  return out;
+}
+
 bool node_config::uses_real_devices() const noexcept {
   const auto ports = underlay_ports();
   return std::any_of(ports.begin(), ports.end(), [](const auto* port) { return !port->interface.empty(); }) ||
@@ -111,6 +118,10 @@ bool cluster_config::uses_tls() const noexcept {
   if (security.tls != tls_mode::automatic)
     return security.tls == tls_mode::on;
   return std::any_of(nodes.begin(), nodes.end(), [](const auto& node) { return node.uses_real_devices(); });
+}
+
+bool cluster_config::uses_tls(const api_config& api) const noexcept {
+  return api.tls == tls_mode::automatic ? uses_tls() && !api.listen.is_loopback() : api.tls == tls_mode::on;
 }
 
 const node_config* cluster_config::find_node(std::string_view node) const noexcept {

@@ -95,11 +95,15 @@ struct underlay_port {
 };
 inline constexpr std::size_t max_underlay_ports = 4;
 
+enum class tls_mode : std::uint8_t { automatic, on, off };
+
 /// The node's HTTP API over TCP, beside its Unix socket.
 struct api_config {
   endpoint listen;
   /// Holds what callers have to show; empty only where `listen` is loopback.
   std::string token_file;
+  /// cluster_config::uses_tls.
+  tls_mode tls = tls_mode::automatic;
 };
 
 struct node_config {
@@ -125,6 +129,8 @@ struct node_config {
   [[nodiscard]] bool has(role wanted) const noexcept;
   /// Whether it is plugged into devices of a real machine, so that `glocal up` can't make it.
   [[nodiscard]] bool uses_real_devices() const noexcept;
+  /// What its certificate names: its control address, where an API may be added later, and that of its API.
+  [[nodiscard]] std::vector<ip_address> api_addresses() const;
   /// All ports into the underlay, the preferred one first; none but on edges.
   [[nodiscard]] std::vector<const underlay_port*> underlay_ports() const;
   /// That its underlay and its attachments are on, and DPDK drives: the VLANs of a trunk have one.
@@ -217,15 +223,8 @@ struct store_settings {
 /// Where the etcds of `etcd_local` listen, at their nodes' control addresses.
 inline constexpr std::uint16_t etcd_client_port = 2379, etcd_peer_port = 2380;
 
-/// Whether nodes speak TLS to each other.
-enum class tls_mode : std::uint8_t {
-  /// On, unless the whole cluster is on one machine.
-  automatic,
-  on,
-  off
-};
-
 struct security_settings {
+  /// Between nodes: cluster_config::uses_tls.
   tls_mode tls = tls_mode::automatic;
   /// Directory with ca.crt, NODE.crt and NODE.key on NODE's machine.
   std::string certificates = "/etc/glocal/tls";
@@ -298,6 +297,8 @@ struct cluster_config {
   /// Whether nodes speak TLS to each other. By the file alone, so that all nodes come to the same answer: `auto` is on
   /// as soon as any node uses a device of a real machine.
   [[nodiscard]] bool uses_tls() const noexcept;
+  /// Whether that API does, with its node's certificate: `auto` is on where nodes do and other machines reach it.
+  [[nodiscard]] bool uses_tls(const api_config& api) const noexcept;
   /// Greatest MTU of all attachments, which VNF arms have too: a chain must not shrink what a host may send.
   [[nodiscard]] std::uint16_t largest_attachment_mtu() const noexcept;
 };

@@ -141,7 +141,11 @@ private:
 
   void check_api(std::size_t i) {
     const auto& node = config_.nodes[i];
-    const auto& [listen, token_file] = *node.api;
+    const auto& [listen, token_file, tls] = *node.api;
+    if (tls == tls_mode::on && !config_.uses_tls())
+      report_.error({"nodes", i, "api", "tls"},
+                    "the API shows its node's certificate, and nodes of this cluster have none",
+                    "set 'security: {tls: on}'");
     if (listen.port == 0)
       return; // reported by the first pass
     if (!listen.is_loopback() && token_file.empty())

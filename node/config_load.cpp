@@ -121,12 +121,16 @@ private:
     rate("new_flows_per_tenant", out.new_flows_per_tenant);
   }
 
+  void tls(const value& v, tls_mode& out) {
+    with(v, "tls", [&](auto& e) {
+      choice<tls_mode>(e, {{"auto", tls_mode::automatic}, {"on", tls_mode::on}, {"off", tls_mode::off}}, out);
+    });
+  }
+
   void security(const value& v, security_settings& out) {
     if (!keys(v, "security", {"tls", "certificates"}, {}))
       return;
-    with(v, "tls", [&](auto& e) {
-      choice<tls_mode>(e, {{"auto", tls_mode::automatic}, {"on", tls_mode::on}, {"off", tls_mode::off}}, out.tls);
-    });
+    tls(v, out.tls);
     with(v, "certificates", [&](auto& e) { file_path(e, "certificates", out.certificates); });
   }
 
@@ -182,10 +186,11 @@ private:
     });
     with(v, "api", [&](auto& e) {
       auto& api = out.api.emplace();
-      if (!keys(e, "a node's API", {"listen", "token_file"}, {"listen"}))
+      if (!keys(e, "a node's API", {"listen", "token_file", "tls"}, {"listen"}))
         return;
       with(e, "listen", [&](auto& s) { listen_endpoint(s, api.listen); });
       with(e, "token_file", [&](auto& s) { file_path(s, "token_file", api.token_file); });
+      tls(e, api.tls);
     });
   }
 

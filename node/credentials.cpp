@@ -88,10 +88,10 @@ expected<void, file_problem> make_authority(const fs::path& directory, const std
   return write_pair(certificate, key, made->credentials());
 }
 
-expected<void, file_problem> issue_certificate(const fs::path& directory, const std::string& node,
+expected<void, file_problem> issue_certificate(const fs::path& directory, const node_config& node,
                                                const std::string& cluster, std::chrono::days validity, bool renew) {
   const auto certificate_of_authority = directory / "ca.crt", key_of_authority = directory / "ca.key";
-  const auto files = certificate_files(directory, node);
+  const auto files = certificate_files(directory, node.name);
   std::error_code failure;
   if (!renew)
     for (const auto& file : {files.certificate, files.key})
@@ -108,7 +108,8 @@ expected<void, file_problem> issue_certificate(const fs::path& directory, const 
   const auto authority = runtime::tls_authority::from({std::move(*certificate), std::move(*key)});
   if (!authority)
     return unexpected{file_problem{key_of_authority, authority.error(), "restore both files of the authority"}};
-  const auto issued = authority->issue(runtime::certified_name(node, cluster), valid_for(validity));
+  const auto issued =
+      authority->issue(runtime::certified_name(node.name, cluster), valid_for(validity), node.api_addresses());
   if (!issued)
     return by_openssl(files.certificate, issued.error());
   return write_pair(files.certificate, files.key, *issued);
@@ -125,7 +126,8 @@ expected<void, file_problem> make_cluster_certificates(const fs::path& directory
     return done;
   for (const auto& node : config.nodes) {
     const auto files = certificate_files(directory, node.name);
-    const auto issued = authority->issue(runtime::certified_name(node.name, config.name), validity);
+    const auto issued =
+        authority->issue(runtime::certified_name(node.name, config.name), validity, node.api_addresses());
     if (!issued)
       return by_openssl(files.certificate, issued.error());
     if (auto done = write_pair(files.certificate, files.key, *issued); !done)

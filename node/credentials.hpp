@@ -31,7 +31,7 @@ inline constexpr std::chrono::days renewal_notice{30};
                                                           const std::string& cluster, std::chrono::days validity);
 /// Issues the certificate of `node` by the authority in `directory`. @param renew replace one that is there.
 [[nodiscard]] expected<void, file_problem> issue_certificate(const std::filesystem::path& directory,
-                                                             const std::string& node, const std::string& cluster,
+                                                             const node_config& node, const std::string& cluster,
                                                              std::chrono::days validity, bool renew);
 /// A certificate for every node of a cluster that lives and dies on this machine. The authority's key is forgotten:
 /// nobody can ever issue another. All are valid as long as the authority, ten years.

@@ -65,6 +65,8 @@ cluster_config lab(const fs::path& certificates) {
   return config;
 }
 
+const node_config e1 = lab({}).nodes[0];
+
 fs::perms mode_of(const fs::path& file) {
   return fs::status(file).permissions();
 }
@@ -79,7 +81,7 @@ TEST_CASE("an authority issues what nodes can use, and keys are their owner's") 
   CHECK(mode_of(pki) == fs::perms{0700});
   CHECK(mode_of(pki / "ca.key") == fs::perms{0600});
   CHECK(problems_of_files(config, "e1").size() == 2); // no certificate, no key
-  REQUIRE(error_of(issue_certificate(pki, "e1", "lab", day, false)).empty());
+  REQUIRE(error_of(issue_certificate(pki, e1, "lab", day, false)).empty());
   CHECK(problems_of_files(config, "e1").empty());
   CHECK(mode_of(pki / "e1.key") == fs::perms{0600});
   CHECK(mode_of(pki / "e1.crt") == fs::perms{0644});
@@ -93,22 +95,21 @@ TEST_CASE("what is there is not replaced unless asked for") {
   const scratch dir;
   REQUIRE(error_of(make_authority(dir.path, "lab", day)).empty());
   CHECK_THAT(error_of(make_authority(dir.path, "lab", day)), Catch::Contains("ca.key: is there already"));
-  REQUIRE(error_of(issue_certificate(dir.path, "e1", "lab", day, false)).empty());
+  REQUIRE(error_of(issue_certificate(dir.path, e1, "lab", day, false)).empty());
   const auto before = *read_small_file(dir.path / "e1.crt", secrecy::open);
-  CHECK_THAT(error_of(issue_certificate(dir.path, "e1", "lab", day, false)),
-             Catch::EndsWith("replace it with --renew"));
+  CHECK_THAT(error_of(issue_certificate(dir.path, e1, "lab", day, false)), Catch::EndsWith("replace it with --renew"));
   CHECK(*read_small_file(dir.path / "e1.crt", secrecy::open) == before);
-  REQUIRE(error_of(issue_certificate(dir.path, "e1", "lab", day, true)).empty());
+  REQUIRE(error_of(issue_certificate(dir.path, e1, "lab", day, true)).empty());
   CHECK(*read_small_file(dir.path / "e1.crt", secrecy::open) != before);
   CHECK(problems_of_files(lab(dir.path), "e1").empty());
 }
 
 TEST_CASE("without an authority nothing is issued, and the error says what to do") {
   const scratch dir;
-  CHECK_THAT(error_of(issue_certificate(dir.path, "e1", "lab", day, false)), Catch::Contains("glocal certs init"));
+  CHECK_THAT(error_of(issue_certificate(dir.path, e1, "lab", day, false)), Catch::Contains("glocal certs init"));
   REQUIRE(error_of(make_authority(dir.path, "lab", day)).empty());
   fs::permissions(dir.path / "ca.key", fs::perms{0644});
-  CHECK_THAT(error_of(issue_certificate(dir.path, "e1", "lab", day, false)), Catch::Contains("chmod 600"));
+  CHECK_THAT(error_of(issue_certificate(dir.path, e1, "lab", day, false)), Catch::Contains("chmod 600"));
   CHECK_THAT(error_of(make_authority(dir.path / "no" / "parent", "lab", day)), Catch::Contains("No such file"));
 }
 

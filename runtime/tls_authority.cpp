@@ -144,7 +144,11 @@ expected<tls_authority, std::string> tls_authority::from(tls_credentials credent
   return tls_authority{std::move(credentials), std::move(opened)};
 }
 
-expected<tls_credentials, std::string> tls_authority::issue(const std::string& name, tls_validity validity) const {
+expected<tls_credentials, std::string> tls_authority::issue(const std::string& name, tls_validity validity,
+                                                            const std::vector<ip_address>& addresses) const {
+  auto names = "DNS:" + name;
+  for (const auto& address : addresses)
+    names += ",IP:" + to_string(address);
   ERR_clear_error();
   auto* issuer = parts_->certificate.get();
   const openssl::key key{EVP_EC_gen("P-256")};
@@ -156,7 +160,7 @@ expected<tls_credentials, std::string> tls_authority::issue(const std::string& n
       !extend(made.get(), issuer, NID_ext_key_usage, "serverAuth,clientAuth") ||
       !extend(made.get(), issuer, NID_subject_key_identifier, "hash") ||
       !extend(made.get(), issuer, NID_authority_key_identifier, "keyid:always") ||
-      !extend(made.get(), issuer, NID_subject_alt_name, "DNS:" + name) ||
+      !extend(made.get(), issuer, NID_subject_alt_name, names) ||
       X509_sign(made.get(), parts_->key.get(), EVP_sha256()) == 0)
     return unexpected{openssl::error_text()};
   return tls_credentials{pem_of(made.get()), pem_of(key.get())};

@@ -7,11 +7,13 @@
 // be called from any thread.
 
 #include "base/expected.hpp"
+#include "base/net.hpp"
 
 #include <chrono>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace glocal::runtime {
 
@@ -42,8 +44,9 @@ public:
   ~tls_authority();
 
   /// A certificate for `name` (certified_name) with a new key, for both ends of a connection.
-  /// @error OpenSSL's reason. Cost: about 100 us.
-  [[nodiscard]] expected<tls_credentials, std::string> issue(const std::string& name, tls_validity validity) const;
+  /// @param addresses certified too, for clients that ask by address. @error OpenSSL's reason. Cost: about 100 us.
+  [[nodiscard]] expected<tls_credentials, std::string> issue(const std::string& name, tls_validity validity,
+                                                             const std::vector<ip_address>& addresses = {}) const;
 
   [[nodiscard]] const tls_credentials& credentials() const noexcept { return credentials_; }
 

@@ -37,6 +37,7 @@ public:
   builder(const tls_material& material, const std::string& node, const std::string& cluster, clock::time_point now)
       : material_{material}, name_{certified_name(node, cluster)}, node_{node}, cluster_{cluster}, now_{now} {}
 
+  /// Without a node, of the authority alone.
   expected<openssl::context, std::vector<file_problem>> build() {
     ERR_clear_error();
     openssl::context made{SSL_CTX_new(TLS_method())};
@@ -47,6 +48,10 @@ public:
     }
     auto* store = SSL_CTX_get_cert_store(made.get());
     read_authority(store);
+    if (node_.empty() && problems_.empty())
+      return made;
+    if (node_.empty())
+      return unexpected{std::move(problems_)};
     read_certificate();
     read_key();
     if (!chain_.empty() && key_ && X509_check_private_key(chain_[0].get(), key_.get()) != 1) {
@@ -215,6 +220,8 @@ std::string date_text(clock::time_point time) {
 
 std::vector<std::string> dns_names(const X509* certificate) {
   std::vector<std::string> out;
+  if (certificate == nullptr)
+    return out;
   auto* names = static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(certificate, NID_subject_alt_name, nullptr, nullptr));
   for (int i = 0; i < sk_GENERAL_NAME_num(names); ++i) {
     const auto* one = sk_GENERAL_NAME_value(names, i);
@@ -261,6 +268,13 @@ tls_context::result tls_context::make(const tls_material& material, const std::s
   made->cluster_ = cluster;
   made->not_after_ = work.not_after();
   return std::shared_ptr<const tls_context>{std::move(made)};
+}
+
+tls_context::result tls_context::load_authority(const fs::path& file, const std::string& cluster) {
+  auto text = read_small_file(file, secrecy::open);
+  if (!text)
+    return unexpected{std::vector{std::move(text.error())}};
+  return make({{}, {}, std::move(*text), {{}, {}, file}}, {}, cluster);
 }
 
 tls_context::result tls_context::load(const tls_files& files, const std::string& node, const std::string& cluster) {

@@ -32,7 +32,9 @@ public:
   /// Reads and checks everything node `node` of `cluster` needs, as a peer would: the key is the certificate's, the
   /// authority signed it, it is valid and names NODE.CLUSTER. @error all that is wrong, never none.
   [[nodiscard]] static result load(const tls_files& files, const std::string& node, const std::string& cluster);
-  /// @param now when it has to be valid.
+  /// For one who is no node, and only wants to know nodes by their certificates.
+  [[nodiscard]] static result load_authority(const std::filesystem::path& file, const std::string& cluster);
+  /// @param node empty: as load_authority. @param now when it has to be valid.
   [[nodiscard]] static result make(const tls_material& material, const std::string& node, const std::string& cluster,
                                    std::chrono::system_clock::time_point now = std::chrono::system_clock::now());
 

@@ -61,7 +61,7 @@ std::string alert_text(int alert) {
   return name == nullptr ? std::to_string(alert) : name;
 }
 
-constexpr const char* one_authority = "both nodes need certificates of one authority (glocal certs)";
+constexpr const char* one_authority = "both sides need the files of one authority (glocal certs)";
 
 /// What to do about an alert the peer sent, RFC 8446 section 6.2.
 const char* remedy_of_alert(int alert) {
@@ -139,8 +139,9 @@ tls_session::tls_session(std::shared_ptr<const tls_context> context, side which,
   BIO_set_init(bio, 1);
   SSL_set_bio(self.ssl.get(), bio, bio);
   SSL_set_app_data(self.ssl.get(), &self.objection);
-  SSL_set_verify(self.ssl.get(), SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, look_at_certificate);
-  if (which == side::server) {
+  if (which != side::server_of_anybody)
+    SSL_set_verify(self.ssl.get(), SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, look_at_certificate);
+  if (which != side::client) {
     SSL_set_accept_state(self.ssl.get());
     return;
   }

@@ -49,7 +49,12 @@ struct tls_error {
 class tls_session {
 public:
   /// The client is the one who dialled.
-  enum class side { client, server };
+  enum class side {
+    client,
+    server,
+    /// Asks for no certificate: who the client is has to be found out otherwise, and `certifies` no node.
+    server_of_anybody
+  };
 
   /// REQUIRES: `context` is not null.
   tls_session(std::shared_ptr<const tls_context> context, side which, bytes& out);

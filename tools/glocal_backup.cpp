@@ -136,7 +136,7 @@ private:
         node::fetch_from_node(address_of(state_, from), "/api/v1/store/slot?slot=" + std::to_string(slot), slot_timeout,
                               [&](std::string_view piece) { return !was_interrupted() && write(piece); });
     if (!said)
-      return "node " + from + " is gone";
+      return "node " + from + " is gone: " + said.error().reason;
     return said->status == 200 ? "what node " + from + " gave of it is not whole"
                                : "node " + from + ": " + cell(at_error(said->body));
   }

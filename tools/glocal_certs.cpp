@@ -67,7 +67,8 @@ int certificates_issue(const certificate_options& options, const std::vector<std
     }
   const auto validity = days_or(options.days, node::certificate_validity);
   for (const auto& name : meant) {
-    if (const auto issued = node::issue_certificate(options.directory, name, config->name, validity, options.renew);
+    if (const auto issued =
+            node::issue_certificate(options.directory, *config->find_node(name), config->name, validity, options.renew);
         !issued) {
       complain(to_string(issued.error()));
       return failed;

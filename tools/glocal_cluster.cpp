@@ -134,7 +134,7 @@ found_cluster find_by_file(const fs::path& file, const std::vector<node::cluster
   out.phase = node::cluster_phase::running;
   for (const auto& each : config->nodes) {
     out.nodes.push_back(each.name);
-    out.addresses.emplace(each.name, node::locate(each));
+    out.addresses.emplace(each.name, node::locate(*config, each));
   }
   return {std::move(out), done};
 }

@@ -1,5 +1,6 @@
 // lisp query: asks a Map-Resolver and waits for whoever answers.
 
+#include "base/socket_address.hpp"
 #include "tools/glocal_clusters.hpp"
 #include "tools/lisp_query.hpp"
 
@@ -27,45 +28,6 @@ constexpr auto resend_interval = 1s;
 constexpr auto longest_wait = 100ms;
 constexpr int most_queries_at_once = 64;
 constexpr std::size_t max_datagram_bytes = 65536;
-
-struct socket_address {
-  sockaddr_storage storage{};
-  socklen_t size = sizeof(sockaddr_storage);
-  [[nodiscard]] sockaddr* at() { return reinterpret_cast<sockaddr*>(&storage); }
-};
-
-socket_address to_socket(const udp_endpoint& endpoint) {
-  socket_address out;
-  if (endpoint.address.is_v4()) {
-    auto& v4 = reinterpret_cast<sockaddr_in&>(out.storage);
-    v4.sin_family = AF_INET;
-    v4.sin_port = htons(endpoint.port);
-    std::memcpy(&v4.sin_addr, endpoint.address.octets.data(), 4);
-    out.size = sizeof v4;
-  } else {
-    auto& v6 = reinterpret_cast<sockaddr_in6&>(out.storage);
-    v6.sin6_family = AF_INET6;
-    v6.sin6_port = htons(endpoint.port);
-    std::memcpy(&v6.sin6_addr, endpoint.address.octets.data(), 16);
-    out.size = sizeof v6;
-  }
-  return out;
-}
-
-udp_endpoint from_socket(const socket_address& address) {
-  udp_endpoint out;
-  if (address.storage.ss_family == AF_INET) {
-    const auto& v4 = reinterpret_cast<const sockaddr_in&>(address.storage);
-    std::memcpy(out.address.octets.data(), &v4.sin_addr, 4);
-    out.port = ntohs(v4.sin_port);
-  } else {
-    const auto& v6 = reinterpret_cast<const sockaddr_in6&>(address.storage);
-    out.address.family = ip_family::v6;
-    std::memcpy(out.address.octets.data(), &v6.sin6_addr, 16);
-    out.port = ntohs(v6.sin6_port);
-  }
-  return out;
-}
 
 class udp_socket {
 public:
@@ -96,12 +58,12 @@ private:
 /// The address packets to `server` leave from. Nothing, and errno set, when there is none.
 std::optional<ip_address> address_towards(const udp_endpoint& server) {
   const udp_socket probe{server.address.family};
-  auto to = to_socket(server);
+  socket_address to{server.address, server.port};
   socket_address own;
-  if (probe.descriptor() < 0 || ::connect(probe.descriptor(), to.at(), to.size) != 0 ||
-      ::getsockname(probe.descriptor(), own.at(), &own.size) != 0)
+  if (probe.descriptor() < 0 || ::connect(probe.descriptor(), to.get(), to.size) != 0 ||
+      ::getsockname(probe.descriptor(), own.get(), &own.size) != 0)
     return std::nullopt;
-  return from_socket(own).address;
+  return address_in(own.get());
 }
 
 std::uint64_t random_nonce() {
@@ -145,10 +107,10 @@ public:
 
 private:
   void send() {
-    auto to = to_socket(answered_.asked.server);
+    socket_address to{answered_.asked.server.address, answered_.asked.server.port};
     ++answered_.sent;
     sent_at_ = clock::now();
-    if (::sendto(over_.descriptor(), message_.data(), message_.size(), 0, to.at(), to.size) < 0 && errno != EAGAIN)
+    if (::sendto(over_.descriptor(), message_.data(), message_.size(), 0, to.get(), to.size) < 0 && errno != EAGAIN)
       error_ = errno;
   }
 
@@ -157,7 +119,7 @@ private:
     // A flood must not keep the loop from its clock.
     for (int left = most_queries_at_once; left > 0; --left) {
       socket_address from;
-      const auto size = ::recvfrom(over_.descriptor(), datagram_.data(), datagram_.size(), 0, from.at(), &from.size);
+      const auto size = ::recvfrom(over_.descriptor(), datagram_.data(), datagram_.size(), 0, from.get(), &from.size);
       if (size < 0) {
         if (errno != EAGAIN && errno != EINTR)
           error_ = errno;
@@ -166,7 +128,7 @@ private:
       auto answer = read_answer(byte_view{datagram_}.first(static_cast<std::size_t>(size)), answered_.asked);
       if (answer.what == query_answer::kind::mapping || answer.what == query_answer::kind::negative) {
         answered_.reply = std::move(answer.reply);
-        answered_.from = from_socket(from);
+        answered_.from = {address_in(from.get()), port_in(from.get())};
         answered_.round_trip = std::chrono::duration_cast<std::chrono::microseconds>(clock::now() - sent_at_);
         return true;
       }
@@ -244,14 +206,13 @@ int lisp_query(const lisp_query_options& options) {
     return unreachable;
   }
   // To any of our addresses: a Map-Reply may come by another way than the request went.
-  auto own =
-      to_socket({asked.server.address.is_v4() ? ip_address{} : ip_address{{}, ip_family::v6}, options.source_port});
-  if (::bind(socket.descriptor(), own.at(), own.size) != 0 ||
-      ::getsockname(socket.descriptor(), own.at(), &own.size) != 0) {
+  socket_address own{{{}, asked.server.address.family}, options.source_port};
+  if (::bind(socket.descriptor(), own.get(), own.size) != 0 ||
+      ::getsockname(socket.descriptor(), own.get(), &own.size) != 0) {
     complain("cannot use UDP port " + std::to_string(options.source_port) + ": " + std::strerror(errno));
     return failed;
   }
-  asked.local = {*local, from_socket(own).port};
+  asked.local = {*local, port_in(own.get())};
   auto message = query_message(asked);
   if (!message) {
     complain(message.error().message);

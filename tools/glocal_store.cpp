@@ -130,10 +130,10 @@ store_nodes::reply store_nodes::call(const std::string& target, const std::optio
       if (!may_repeat)
         return out;
     } else {
-      out.unknown = said.error() == node::call_failure::unknown;
+      out.unknown = said.error().was_sent;
       out.failure =
           "node " + name() +
-          (out.unknown ? " did not answer: the outcome is unknown" : " can't be reached at " + to_string(address()));
+          (out.unknown ? " did not answer: the outcome is unknown" : " can't be reached at " + said.error().reason);
       if (out.unknown && !is_safe)
         return out;
     }
@@ -294,7 +294,8 @@ public:
       }
       note("the stream from " + nodes.name() + " ended; going on at another node");
       if (clock::now() - failing_since > milliseconds_of(options_.timeout_s)) {
-        complain("no node has given a stream for " + std::to_string(static_cast<int>(options_.timeout_s)) + " s");
+        complain("no node has given a stream for " + std::to_string(static_cast<int>(options_.timeout_s)) + " s" +
+                 (said ? "" : "; the last one: " + said.error().reason));
         return unreachable;
       }
       nodes.next();

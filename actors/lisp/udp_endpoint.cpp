@@ -1,5 +1,7 @@
 #include "actors/lisp/udp_endpoint.hpp"
 
+#include "base/socket_address.hpp"
+
 #include <netinet/in.h>
 #include <netinet/udp.h>
 #include <poll.h>
@@ -30,37 +32,9 @@ constexpr int most_bursts = 8;
 /// an IP packet.
 constexpr std::size_t max_segment_bytes = 1232, max_segments_bytes = 60'000;
 
-sockaddr_storage to_sockaddr(const ip_address& address, std::uint16_t port, socklen_t& length) {
-  sockaddr_storage out{};
-  if (address.is_v4()) {
-    auto& v4 = reinterpret_cast<sockaddr_in&>(out);
-    v4.sin_family = AF_INET;
-    v4.sin_port = htons(port);
-    std::memcpy(&v4.sin_addr, address.octets.data(), 4);
-    length = sizeof v4;
-  } else {
-    auto& v6 = reinterpret_cast<sockaddr_in6&>(out);
-    v6.sin6_family = AF_INET6;
-    v6.sin6_port = htons(port);
-    std::memcpy(&v6.sin6_addr, address.octets.data(), 16);
-    length = sizeof v6;
-  }
-  return out;
-}
-
-peer from_sockaddr(const sockaddr_storage& from) {
-  peer out;
-  if (from.ss_family == AF_INET) {
-    const auto& v4 = reinterpret_cast<const sockaddr_in&>(from);
-    std::memcpy(out.address.octets.data(), &v4.sin_addr, 4);
-    out.port = ntohs(v4.sin_port);
-  } else {
-    const auto& v6 = reinterpret_cast<const sockaddr_in6&>(from);
-    out.address.family = ip_family::v6;
-    std::memcpy(out.address.octets.data(), &v6.sin6_addr, 16);
-    out.port = ntohs(v6.sin6_port);
-  }
-  return out;
+peer peer_at(const sockaddr_storage& name) {
+  const auto* from = reinterpret_cast<const sockaddr*>(&name);
+  return {address_in(from), port_in(from)};
 }
 
 /// Room for the address a datagram came to or is to leave from.
@@ -178,13 +152,12 @@ expected<void, std::string> udp_endpoint::listen(const ip_address& address, std:
     (void)::setsockopt(fd, IPPROTO_IPV6, IPV6_RECVPKTINFO, &on, sizeof on);
     (void)::setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof on);
   }
-  socklen_t length = 0;
-  auto name = to_sockaddr(address, port, length);
-  if (::bind(fd, reinterpret_cast<sockaddr*>(&name), length) != 0)
+  socket_address name{address, port};
+  if (::bind(fd, name.get(), name.size) != 0)
     return failed();
   if (port_ == 0) {
-    (void)::getsockname(fd, reinterpret_cast<sockaddr*>(&name), &length);
-    port_ = from_sockaddr(name).port;
+    (void)::getsockname(fd, name.get(), &name.size);
+    port_ = port_in(name.get());
   }
   sockets_.push_back({fd, address.family, address});
   return {};
@@ -240,7 +213,7 @@ int udp_endpoint::receive(const listening& from, buffers& room) {
       auto local = local_address(header.msg_hdr, from.family);
       if (local.is_unspecified())
         local = from.address;
-      room.received.push_back({from_sockaddr(room.names[at]), local, {room.payload(at), header.msg_len}});
+      room.received.push_back({peer_at(room.names[at]), local, {room.payload(at), header.msg_len}});
     }
     room.make_ready(at);
   }
@@ -301,7 +274,9 @@ void udp_endpoint::send(const datagram_batch& messages) {
         parts[i] = {const_cast<std::byte*>(messages[begin + i].payload.data()), size};
       auto& header = headers[packets].msg_hdr;
       header = {};
-      names[packets] = to_sockaddr(one.remote.address, one.remote.port, header.msg_namelen);
+      const socket_address to{one.remote.address, one.remote.port};
+      names[packets] = to.storage;
+      header.msg_namelen = to.size;
       header.msg_name = &names[packets];
       header.msg_iov = &parts[count];
       header.msg_iovlen = end - count;

@@ -1,5 +1,7 @@
 #include "node/daemon/bounded_server.hpp"
 
+#include "base/socket_address.hpp"
+
 #include <array>
 #include <cerrno>
 #include <charconv>
@@ -10,9 +12,6 @@
 #include <optional>
 #include <utility>
 
-#include <netdb.h>
-#include <netinet/in.h>
-#include <poll.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -106,9 +105,10 @@ private:
 /// A connection whose reads and writes end by a deadline for the whole request and the whole answer.
 class deadline_stream : public httplib::Stream {
 public:
-  deadline_stream(socket_t sock, const bounded_server::limits& limits) : sock_{sock}, limits_{limits} {}
+  deadline_stream(api_socket& connection, const bounded_server::limits& limits)
+      : connection_{connection}, limits_{limits} {}
 
-  enum class trouble { none, late, too_large };
+  enum class trouble { none, late, too_large, no_tls };
 
   /// Waits for the first byte of the next request; false when none comes.
   bool await_request() {
@@ -134,8 +134,12 @@ public:
   [[nodiscard]] bool has_head() const { return head_bytes_ > 0; }
   [[nodiscard]] trouble what_was_wrong() const { return trouble_; }
 
-  [[nodiscard]] bool is_readable() const override { return begin_ != end_ || wait(POLLIN); }
-  [[nodiscard]] bool is_writable() const override { return wait(POLLOUT); }
+  /// What has come and was not read.
+  [[nodiscard]] byte_view unread() const { return std::as_bytes(std::span{buffer_}).subspan(begin_, end_ - begin_); }
+
+  // Reads and writes wait by themselves.
+  [[nodiscard]] bool is_readable() const override { return true; }
+  [[nodiscard]] bool is_writable() const override { return true; }
 
   ssize_t read(char* to, size_t size) override {
     if (begin_ == end_ && !fill())
@@ -154,52 +158,29 @@ public:
       return static_cast<ssize_t>(size); // the stream has its own head
     if (written_bytes_ == 0)
       write_start_ = clock::now();
-    for (;;) {
-      deadline_ = write_start_ + limits_.write_grace +
-                  std::chrono::milliseconds{written_bytes_ * 1000 / limits_.min_write_bytes_per_s};
-      const auto sent = ::send(sock_, from, size, MSG_NOSIGNAL | MSG_DONTWAIT);
-      if (sent >= 0) {
-        written_bytes_ += static_cast<std::size_t>(sent);
-        return sent;
-      }
-      if (errno != EINTR && ((errno != EAGAIN && errno != EWOULDBLOCK) || !wait(POLLOUT)))
-        return -1;
-    }
+    const auto until = write_start_ + limits_.write_grace +
+                       std::chrono::milliseconds{written_bytes_ * 1000 / limits_.min_write_bytes_per_s};
+    const auto sent = connection_.send({from, size}, until);
+    if (!sent || !connection_.flush(until))
+      return -1;
+    written_bytes_ += *sent;
+    return static_cast<ssize_t>(*sent);
   }
 
   void get_remote_ip_and_port(std::string& ip, int& port) const override { name(::getpeername, ip, port); }
   void get_local_ip_and_port(std::string& ip, int& port) const override { name(::getsockname, ip, port); }
-  [[nodiscard]] socket_t socket() const override { return sock_; }
+  [[nodiscard]] socket_t socket() const override { return connection_.fd(); }
 
 private:
   template <class Get>
   void name(Get get, std::string& ip, int& port) const {
-    sockaddr_storage address{};
-    socklen_t size = sizeof address;
-    char host[NI_MAXHOST], service[NI_MAXSERV];
-    if (get(sock_, reinterpret_cast<sockaddr*>(&address), &size) == 0 &&
-        ::getnameinfo(reinterpret_cast<sockaddr*>(&address), size, host, sizeof host, service, sizeof service,
-                      NI_NUMERICHOST | NI_NUMERICSERV) == 0) {
-      ip = host;
-      port = std::atoi(service);
+    if (socket_address of; get(socket(), of.get(), &of.size) == 0 && of.storage.ss_family != AF_UNIX) {
+      ip = to_string(address_in(of.get()));
+      port = port_in(of.get());
     }
   }
 
   [[nodiscard]] std::size_t consumed() const { return read_bytes_ - (end_ - begin_); }
-
-  bool wait(short what) const {
-    for (;;) {
-      const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline_ - clock::now()).count();
-      if (left <= 0)
-        return false;
-      pollfd watched{sock_, what, 0};
-      const int ready = ::poll(&watched, 1, static_cast<int>(left));
-      if (ready > 0)
-        return true;
-      if (ready < 0 && errno != EINTR)
-        return false;
-    }
-  }
 
   /// More into the buffer, which is empty.
   bool fill() {
@@ -207,28 +188,19 @@ private:
       trouble_ = trouble::too_large;
       return false;
     }
-    for (;;) {
-      const auto got = ::recv(sock_, buffer_.data(), buffer_.size(), MSG_DONTWAIT);
-      if (got > 0) {
-        begin_ = 0;
-        end_ = static_cast<std::size_t>(got);
-        read_bytes_ += end_;
-        return true;
-      }
-      if (got == 0)
-        return false;
-      if (errno == EINTR)
-        continue;
-      if (errno != EAGAIN && errno != EWOULDBLOCK)
-        return false;
-      if (!wait(POLLIN)) {
-        trouble_ = trouble::late;
-        return false;
-      }
+    const auto got = connection_.receive(buffer_, deadline_);
+    if (!got) {
+      if (got.error() != socket_stop::ended)
+        trouble_ = got.error() == socket_stop::late ? trouble::late : trouble::no_tls;
+      return false;
     }
+    begin_ = 0;
+    end_ = *got;
+    read_bytes_ += end_;
+    return true;
   }
 
-  const socket_t sock_;
+  api_socket& connection_;
   const bounded_server::limits& limits_;
   std::array<char, 4096> buffer_;
   std::size_t begin_ = 0, end_ = 0, read_bytes_ = 0, head_bytes_ = 0, most_bytes_ = 0, written_bytes_ = 0;
@@ -238,31 +210,27 @@ private:
 
 /// What a client still sends while it is told that it is refused: closing with that unread would make its kernel throw
 /// the answer away (RFC 9112, 9.6).
-void drain(socket_t sock) {
+void drain(api_socket& connection) {
   constexpr auto patience = std::chrono::milliseconds{100};
   constexpr std::size_t most = std::size_t{4} << 20;
-  ::shutdown(sock, SHUT_WR);
+  connection.end_sending();
   std::array<char, 4096> ignored;
   const auto end = clock::now() + patience;
-  for (std::size_t got = 0; got < most;) {
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(end - clock::now()).count();
-    pollfd watched{sock, POLLIN, 0};
-    if (left <= 0 || ::poll(&watched, 1, static_cast<int>(left)) <= 0)
+  for (std::size_t got = 0; got < most && clock::now() < end;) {
+    const auto more = connection.receive(ignored, end);
+    if (!more)
       return;
-    const auto more = ::recv(sock, ignored.data(), ignored.size(), MSG_DONTWAIT);
-    if (more <= 0)
-      return;
-    got += static_cast<std::size_t>(more);
+    got += *more;
   }
 }
 
 /// An answer that needs no request. Sent as far as the socket takes it: whoever gets it has no claim on our time.
-void say(socket_t sock, const char* status, const std::string& reason) {
+void say(api_socket& connection, const char* status, const std::string& reason) {
   const auto body = R"({"error":")" + reason + R"("})";
   const auto text = std::string{"HTTP/1.1 "} + status + "\r\nContent-Type: application/json\r\nConnection: close\r\n" +
                     (std::string_view{status}.starts_with("503") ? "Retry-After: 1\r\n" : "") +
                     "Content-Length: " + std::to_string(body.size()) + "\r\n\r\n" + body;
-  (void)!::send(sock, text.data(), text.size(), MSG_NOSIGNAL | MSG_DONTWAIT);
+  (void)connection.send(text, api_socket::at_once);
 }
 
 /// Of a Content-Length; nothing when it is none.
@@ -301,7 +269,9 @@ bounded_server::~bounded_server() {
     acceptor_.join();
 }
 
-expected<std::uint16_t, std::string> bounded_server::start(const endpoint& where) {
+expected<std::uint16_t, std::string> bounded_server::start(const endpoint& where,
+                                                           std::shared_ptr<const runtime::tls_context> certificate) {
+  certificate_ = std::move(certificate);
   const auto host = to_string(where.address);
   errno = 0;
   int port = where.port;
@@ -346,38 +316,45 @@ void bounded_server::hand_over(std::shared_ptr<event_stream> stream) {
 }
 
 bool bounded_server::process_and_close_socket(socket_t sock) {
+  api_socket connection{sock, too_many ? nullptr : certificate_};
   if (too_many) {
-    say(sock, "503 Service Unavailable", "too many connections at once; try again");
+    if (!certificate_) // a handshake would keep this thread from accepting
+      say(connection, "503 Service Unavailable", "too many connections at once; try again");
   } else {
     {
       const std::lock_guard lock{mutex_};
       if (!ending_)
         open_.insert(sock);
     }
-    const bool ours = serve(sock);
+    const bool ours = serve(connection);
     {
       const std::lock_guard lock{mutex_};
       open_.erase(sock);
     }
     if (!ours) {
-      streams_->attach(std::exchange(taken, nullptr), sock);
+      streams_->attach(std::exchange(taken, nullptr), std::move(connection));
       return true;
     }
   }
-  ::shutdown(sock, SHUT_RDWR);
-  ::close(sock);
+  connection.end_sending();
   return true;
 }
 
-bool bounded_server::serve(socket_t sock) {
-  deadline_stream stream{sock, limits_};
+bool bounded_server::serve(api_socket& connection) {
+  deadline_stream stream{connection, limits_};
   for (std::size_t left = limits_.max_requests_per_connection; left > 0; --left) {
     {
       const std::lock_guard lock{mutex_};
       if (ending_)
         return true;
     }
-    if (!stream.await_request())
+    const bool is_asked = stream.await_request();
+    if (stream.what_was_wrong() == deadline_stream::trouble::no_tls || runtime::looks_like_tls(stream.unread())) {
+      say(connection, "400 Bad Request", certificate_ ? "this API speaks TLS: ask https://" : "this API speaks no TLS");
+      drain(connection);
+      return true;
+    }
+    if (!is_asked)
       return true;
     std::optional<std::size_t> body;
     bool closed = false;
@@ -389,13 +366,13 @@ bool bounded_server::serve(socket_t sock) {
     if (taken)
       return false;
     if (stream.what_was_wrong() == deadline_stream::trouble::late)
-      say(sock, "408 Request Timeout", "the request did not come in time");
+      say(connection, "408 Request Timeout", "the request did not come in time");
     if (stream.what_was_wrong() == deadline_stream::trouble::too_large)
-      stream.has_head() ? say(sock, "413 Payload Too Large", "the body is too large")
-                        : say(sock, "431 Request Header Fields Too Large", "the request is too large");
+      stream.has_head() ? say(connection, "413 Payload Too Large", "the body is too large")
+                        : say(connection, "431 Request Header Fields Too Large", "the request is too large");
     // A body that a refusal left unread would be taken for the next request.
     if (!answered || !body || stream.body_bytes() != *body) {
-      drain(sock);
+      drain(connection);
       return true;
     }
     if (closed)

@@ -1,9 +1,9 @@
 #pragma once
 // An HTTP server for strangers: cpp-httplib's, with bounds on everything one who connects can take.
 //
-//   connections at once     max_connections; further ones get 503
+//   connections at once     max_connections; further ones get 503, or with TLS are hung up on
 //   a request               max_head_bytes of headers, max_body_bytes of body, whole within request_time
-//   between two requests    idle_time, at most max_requests_per_connection
+//   between two requests    idle_time, at most max_requests_per_connection; a handshake is part of the first wait
 //   an answer               write_grace, then at least min_write_rate
 //
 // httplib itself bounds the wait for a single byte, which one byte every four seconds gets around for ever.
@@ -13,6 +13,7 @@
 // Threading: start and stop by one thread; handlers run on up to `threads` of its own.
 
 #include "base/expected.hpp"
+#include "node/api_socket.hpp"
 #include "node/config.hpp"
 #include "node/daemon/event_streams.hpp"
 
@@ -46,8 +47,10 @@ public:
   /// Ends connections under way, too.
   ~bounded_server() override;
 
-  /// Listens from now on; port 0 lets the kernel choose. @return the port. @error text for the operator.
-  [[nodiscard]] expected<std::uint16_t, std::string> start(const endpoint& where);
+  /// Listens from now on; port 0 lets the kernel choose. @param certificate null: without TLS.
+  /// @return the port. @error text for the operator.
+  [[nodiscard]] expected<std::uint16_t, std::string>
+  start(const endpoint& where, std::shared_ptr<const runtime::tls_context> certificate = nullptr);
   /// The same on a Unix socket that only its owner may use. What is at `path` is replaced.
   [[nodiscard]] expected<void, std::string> start(const std::filesystem::path& socket);
 
@@ -57,11 +60,12 @@ public:
 private:
   bool process_and_close_socket(socket_t sock) override;
   /// False when the socket was handed over.
-  bool serve(socket_t sock);
+  bool serve(api_socket& connection);
   void listen_on_a_thread();
 
   const limits limits_;
   event_streams* const streams_;
+  std::shared_ptr<const runtime::tls_context> certificate_;
   std::thread acceptor_;
   std::mutex mutex_;
   /// Guarded by mutex_: so that the end does not wait for slow clients.

@@ -230,6 +230,8 @@ expected<void, std::string> daemon::parts::start() {
   if (!context)
     return unexpected{context.error()};
   certificate = std::move(*context);
+  if (*access && config.uses_tls(*self.api))
+    (*access)->certificate = certificate;
   auto placed = ring_of(config);
   if (!placed)
     return unexpected{placed.error()};
@@ -288,7 +290,7 @@ expected<void, std::string> daemon::parts::start() {
   if (auto answering = api->start(); !answering)
     return answering;
   if (self.api)
-    spdlog::info("the API answers at http://{}{}", to_string(self.api->listen),
+    spdlog::info("the API answers at http{}://{}{}", config.uses_tls(*self.api) ? "s" : "", to_string(self.api->listen),
                  self.api->token_file.empty() ? "/, for reading, to this machine" : "/, to who shows the token");
   return {};
 }

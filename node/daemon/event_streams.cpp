@@ -8,7 +8,6 @@
 
 #include <poll.h>
 #include <sys/eventfd.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 namespace glocal::node {
@@ -75,11 +74,11 @@ std::shared_ptr<event_stream> event_streams::open() {
   return out;
 }
 
-void event_streams::attach(std::shared_ptr<event_stream> stream, int socket) {
+void event_streams::attach(std::shared_ptr<event_stream> stream, api_socket socket) {
   {
     const std::lock_guard lock{mutex_};
     const auto now = clock::now();
-    arrived_.push_back({std::move(stream), socket, now, now});
+    arrived_.push_back({std::move(stream), std::move(socket), now, now});
   }
   wake();
 }
@@ -121,8 +120,8 @@ void event_streams::run() {
     watched.assign(1, {wake_fd_, POLLIN, 0});
     for (const auto& each : served) {
       const std::lock_guard lock{each.stream->mutex_};
-      const bool more = each.stream->queue_.size() > each.stream->sent_;
-      watched.push_back({each.socket, static_cast<short>(POLLIN | POLLRDHUP | (more ? POLLOUT : 0)), 0});
+      const bool more = each.stream->queue_.size() > each.stream->sent_ || each.socket.has_unsent();
+      watched.push_back({each.socket.fd(), static_cast<short>(POLLIN | POLLRDHUP | (more ? POLLOUT : 0)), 0});
     }
     // A tenth of the shorter time is precise enough.
     const auto nap = std::min(limits_.heartbeat, limits_.write_patience) / 10;
@@ -143,8 +142,7 @@ void event_streams::run() {
         ++kept;
         continue;
       }
-      ::shutdown(served[i].socket, SHUT_RDWR);
-      ::close(served[i].socket);
+      served[i].socket.end_sending();
       finish(served[i].stream);
     }
     served.erase(served.begin() + static_cast<std::ptrdiff_t>(kept), served.end());
@@ -153,8 +151,7 @@ void event_streams::run() {
   for (auto& each : arrived_)
     served.push_back(std::move(each));
   for (auto& each : served) {
-    ::shutdown(each.socket, SHUT_RDWR);
-    ::close(each.socket);
+    each.socket.end_sending();
     finish(each.stream);
   }
 }
@@ -163,8 +160,7 @@ bool event_streams::serve(connection& one, short events) {
   if ((events & (POLLIN | POLLRDHUP | POLLHUP | POLLERR)) != 0) {
     // It has nothing to say any more; an end is what is looked for.
     std::array<char, 1024> ignored;
-    const auto got = ::recv(one.socket, ignored.data(), ignored.size(), MSG_DONTWAIT);
-    if (got == 0 || (got < 0 && errno != EAGAIN && errno != EWOULDBLOCK && errno != EINTR))
+    if (const auto got = one.socket.receive(ignored, api_socket::at_once); !got && got.error() != socket_stop::late)
       return false;
   }
   auto& stream = *one.stream;
@@ -174,18 +170,18 @@ bool event_streams::serve(connection& one, short events) {
     stream.queue_ = comment;
   if (stream.queue_.empty())
     one.progressed = now;
+  const auto goes_on = [&](socket_stop why) {
+    return why == socket_stop::late && now - one.progressed < limits_.write_patience;
+  };
   while (stream.sent_ < stream.queue_.size()) {
-    const auto sent = ::send(one.socket, stream.queue_.data() + stream.sent_, stream.queue_.size() - stream.sent_,
-                             MSG_NOSIGNAL | MSG_DONTWAIT);
-    if (sent < 0 && errno == EINTR)
-      continue;
-    if (sent < 0 && errno != EAGAIN && errno != EWOULDBLOCK)
-      return false;
-    if (sent < 0)
-      return now - one.progressed < limits_.write_patience;
-    stream.sent_ += static_cast<std::size_t>(sent);
+    const auto sent = one.socket.send(std::string_view{stream.queue_}.substr(stream.sent_), api_socket::at_once);
+    if (!sent)
+      return goes_on(sent.error());
+    stream.sent_ += *sent;
     one.sent = one.progressed = now;
   }
+  if (const auto flushed = one.socket.flush(api_socket::at_once); !flushed)
+    return goes_on(flushed.error());
   stream.queue_.clear();
   stream.sent_ = 0;
   // What a burst took is given back.

@@ -9,6 +9,8 @@
 //
 // Threading: any thread.
 
+#include "node/api_socket.hpp"
+
 #include <atomic>
 #include <chrono>
 #include <cstdint>
@@ -74,8 +76,8 @@ public:
 
   /// A stream whose head is queued; null when there are too many.
   [[nodiscard]] std::shared_ptr<event_stream> open();
-  /// The stream's connection from now on. Takes over the socket.
-  void attach(std::shared_ptr<event_stream> stream, int socket);
+  /// The stream's connection from now on.
+  void attach(std::shared_ptr<event_stream> stream, api_socket socket);
   /// Instead of attach: nobody will read it.
   void abandon(const std::shared_ptr<event_stream>& stream);
 
@@ -86,7 +88,7 @@ private:
   using clock = std::chrono::steady_clock;
   struct connection {
     std::shared_ptr<event_stream> stream;
-    int socket = -1;
+    api_socket socket;
     clock::time_point sent, progressed;
   };
 

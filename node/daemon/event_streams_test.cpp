@@ -38,7 +38,7 @@ struct streamed {
       over = true;
       ended.notify_all();
     });
-    hub->attach(stream, ends[1]);
+    hub->attach(stream, api_socket{ends[1]});
   }
   ~streamed() {
     leave();

@@ -214,7 +214,7 @@ expected<void, std::string> http_api::start() {
   if (auto listening = server_->local->start(socket_); !listening)
     return listening;
   if (tcp_) {
-    const auto port = server_->tcp->start(tcp_->listen);
+    const auto port = server_->tcp->start(tcp_->listen, tcp_->certificate);
     if (!port)
       return unexpected{port.error()};
     tcp_port_ = *port;

@@ -9,6 +9,7 @@
 
 #include "base/expected.hpp"
 #include "node/config.hpp"
+#include "runtime/tls_context.hpp"
 
 #include <nlohmann/json_fwd.hpp>
 
@@ -76,6 +77,8 @@ struct tcp_access {
   endpoint listen;
   /// What callers show; empty: `listen` is loopback, and nothing is changed over it.
   std::string token;
+  /// Null: without TLS.
+  std::shared_ptr<const runtime::tls_context> certificate{};
 };
 
 class http_api {

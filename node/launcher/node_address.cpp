@@ -1,12 +1,12 @@
 #include "node/launcher/node_address.hpp"
 
+#include "base/socket_address.hpp"
 #include "node/credentials.hpp"
 #include "node/launcher/cluster_state.hpp"
 
 #include <cstdlib>
 
-#include <netdb.h>
-#include <sys/socket.h>
+#include <ifaddrs.h>
 #include <unistd.h>
 
 namespace glocal::node {
@@ -23,15 +23,14 @@ std::string from_environment(const char* name) {
 }
 
 bool is_of_this_machine(const ip_address& address) {
-  addrinfo wanted{}, *found = nullptr;
-  wanted.ai_flags = AI_NUMERICHOST;
-  if (::getaddrinfo(to_string(address).c_str(), nullptr, &wanted, &found) != 0)
-    return false;
-  const int probe = ::socket(found->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-  const bool is_bound = ::bind(probe, found->ai_addr, found->ai_addrlen) == 0;
-  ::close(probe);
-  ::freeaddrinfo(found);
-  return is_bound;
+  bool is_found = endpoint{address, 0}.is_loopback();
+  if (ifaddrs* all = nullptr; ::getifaddrs(&all) == 0) {
+    for (const auto* one = all; one != nullptr; one = one->ifa_next)
+      if (const auto* its = one->ifa_addr; its != nullptr && (its->sa_family == AF_INET || its->sa_family == AF_INET6))
+        is_found |= address_in(its) == address;
+    ::freeifaddrs(all);
+  }
+  return is_found;
 }
 
 /// One that this user may open.
@@ -45,12 +44,12 @@ std::optional<fs::path> socket_in(const fs::path& run, const std::string& node) 
 } // namespace
 
 std::string to_string(const node_address& where) {
-  return where.tcp                ? "http://" + to_string(*where.tcp)
+  return where.tcp                ? (where.authority ? "https://" : "http://") + to_string(*where.tcp)
          : where.obstacle.empty() ? where.socket.string()
                                   : where.obstacle;
 }
 
-node_address locate(const node_config& node) {
+node_address locate(const cluster_config& cluster, const node_config& node) {
   const auto chosen = from_environment("GLOCAL_RUN_DIR");
   const auto run = chosen.empty() ? daemons_run_directory : fs::absolute(chosen);
   // A node of that name here may be another cluster's; and 127.0.0.1 is every machine's.
@@ -72,6 +71,19 @@ node_address locate(const node_config& node) {
       return out;
     }
     out.token = std::move(*token);
+  }
+  if (cluster.uses_tls(*node.api)) {
+    const auto own = from_environment("GLOCAL_CA_FILE");
+    auto authority = runtime::tls_context::load_authority(
+        own.empty() ? certificate_files(cluster.security.certificates, node.name).authority : fs::path{own},
+        cluster.name);
+    if (!authority) {
+      out.obstacle = "its authority: " + authority.error().front().file.string() + ": " +
+                     authority.error().front().reason + "; $GLOCAL_CA_FILE may name a copy";
+      return out;
+    }
+    out.authority = std::move(*authority);
+    out.node = node.name;
   }
   out.tcp = node.api->listen;
   if (out.tcp->address.is_unspecified())

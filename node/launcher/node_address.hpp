@@ -2,8 +2,10 @@
 // Where a node's API is, as seen from this machine (docs/api.md, "Commands on real machines").
 
 #include "node/config.hpp"
+#include "runtime/tls_context.hpp"
 
 #include <filesystem>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -20,6 +22,9 @@ struct node_address {
   std::optional<endpoint> tcp;
   /// To show at `tcp`; empty: none.
   std::string token;
+  /// Where `tcp` speaks TLS: who has signed the certificate there, and whose it has to be.
+  std::shared_ptr<const runtime::tls_context> authority;
+  std::string node;
   /// For people, with what to do.
   std::string obstacle;
 };
@@ -28,7 +33,7 @@ struct node_address {
 [[nodiscard]] std::string to_string(const node_address& where);
 
 /// Of a node that `glocal up` has not started: its socket where it runs on this machine, else its `api`.
-/// Reads $GLOCAL_RUN_DIR, $GLOCAL_TOKEN_FILE and the token's file.
-[[nodiscard]] node_address locate(const node_config& node);
+/// Reads $GLOCAL_RUN_DIR, $GLOCAL_TOKEN_FILE, $GLOCAL_CA_FILE, and the files of token and authority.
+[[nodiscard]] node_address locate(const cluster_config& cluster, const node_config& node);
 
 } // namespace glocal::node

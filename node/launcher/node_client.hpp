@@ -1,5 +1,6 @@
 #pragma once
-// Asks a node's control API: HTTP over its Unix socket, or over TCP.
+// Asks a node's control API: HTTP over its Unix socket, or over TCP. Where the node is to speak TLS, nothing is sent
+// before it has shown its own certificate.
 
 #include "base/expected.hpp"
 #include "node/launcher/node_address.hpp"
@@ -39,11 +40,11 @@ struct node_answer {
   std::string body;
 };
 /// What became of a call that has no answer.
-enum class call_failure {
-  /// It did not reach the node.
-  not_sent,
+struct call_failure {
   /// It may have been carried out.
-  unknown,
+  bool was_sent = false;
+  /// For people; begins with where the node was asked.
+  std::string reason;
 };
 /// `GET target`, or `POST target` with `body`. Blocks for at most about twice `timeout`.
 [[nodiscard]] expected<node_answer, call_failure> call_node(const node_address& where, const std::string& target,

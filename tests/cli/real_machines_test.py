@@ -1,4 +1,5 @@
-"""Commands reach nodes that `glocal up` has not started, by their cluster file: one by its socket, two over TCP with a token.
+"""Commands reach nodes that `glocal up` has not started, by their cluster file: one by its socket, two over TCP with a token,
+one of them with TLS.
 Usage: real_machines_test.py GLOCAL GLOCALD"""
 
 import json
@@ -17,13 +18,13 @@ STORES = ("s1", "s2", "s3")
 # The edge is on another machine, and its 127.0.0.2 is not this one's.
 CLUSTER = """cluster: real
 management: 0.0.0.0/0
-security: {tls: off}
+security: {certificates: pki, tls: on}
 underlay: {routers: [r]}
 store: {slots: 4}
 nodes:
   - {name: e1, roles: [edge, mano], control: "192.0.2.1:7400", api: {listen: "127.0.0.2:API"}, underlay: {router: r, rloc: "fd00::2/64", gateway: "fd00::1"}}
   - {name: s1, roles: [store], control: "127.0.0.1:PORT"}
-  - {name: s2, roles: [store], control: "127.0.0.2:PORT", api: {listen: "127.0.0.2:API", token_file: token}}
+  - {name: s2, roles: [store], control: "127.0.0.2:PORT", api: {listen: "127.0.0.2:API", token_file: token, tls: off}}
   - {name: s3, roles: [store], control: "127.0.0.3:PORT", api: {listen: "0.0.0.0:ANY", token_file: token}}
 """
 
@@ -41,6 +42,7 @@ class RealMachines(unittest.TestCase):
         self.file.write_text(text)
         self.token("token", "a-token-of-this-cluster")
         subprocess.run([GLOCAL, "check", self.file], check=True, stdout=subprocess.DEVNULL)
+        self.issue("pki")
         self.nodes = {}
         self.addCleanup(lambda: self.stop(*self.nodes))
         self.start(*STORES)
@@ -50,6 +52,11 @@ class RealMachines(unittest.TestCase):
         (self.root / name).touch(0o600)
         (self.root / name).write_text(word)
         return str(self.root / name)
+
+    def issue(self, directory):
+        for words in (["init", self.file], ["issue", self.file, "--all"]):
+            subprocess.run([GLOCAL, "certs", *words, "--dir", self.root / directory], check=True, stderr=subprocess.DEVNULL)
+        return str(self.root / directory / "ca.crt")
 
     def start(self, *names):
         for name in names:
@@ -88,15 +95,22 @@ class RealMachines(unittest.TestCase):
             self.glocal("put", "user", "k", name, "--node", name)
             self.assertEqual(self.glocal("get", "user", "k").stdout.strip(), name)
             with subprocess.Popen(**self.command("watch", "user", "k", "--node", name, "-o", "json"), stdout=subprocess.PIPE) as watch:
-                first = watch.stdout.readline()
+                # A backup may serve it, which hears of the commit later than the writer.
+                is_told = any(json.loads(line).get("value") == name for line in watch.stdout)
                 watch.terminate()
-            self.assertEqual(json.loads(first)["value"], name)
+            self.assertTrue(is_told)
 
     def test_a_wrong_or_missing_token_is_said(self):
         wrong = self.token("wrong", "the-token-of-another-cluster")
         self.assertIn("s2 is unreachable: http://127.0.0.2", self.glocal("status", expect=7, GLOCAL_TOKEN_FILE=wrong).stderr)
         self.assertIn("token", self.glocal("get", "user", "k", "--node", "s3", expect=1, GLOCAL_TOKEN_FILE=wrong).stderr)
         self.assertIn("its token", self.glocal("get", "user", "k", "--node", "s3", expect=5, GLOCAL_TOKEN_FILE="/nowhere").stderr)
+
+    def test_a_wrong_or_missing_authority_is_said(self):
+        wrong = self.issue("other")
+        for words, code in ((["status"], 7), (["get", "user", "k", "--node", "s3", "--timeout", "1"], 5), (["watch", "user", "k", "--node", "s3", "--timeout", "1"], 5)):
+            self.assertRegex(self.glocal(*words, expect=code, GLOCAL_CA_FILE=wrong).stderr, "https://127.0.0.3.*signed by another authority")
+        self.assertIn("its authority: /nowhere", self.glocal("get", "user", "k", "--node", "s3", expect=5, GLOCAL_CA_FILE="/nowhere").stderr)
 
     def test_a_dead_node_gives_up_the_register(self):
         self.glocal("put", "user", "k", "kept")

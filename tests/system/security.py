@@ -111,12 +111,15 @@ def check_api(report):
     local = in_host("dc1", "curl", "--silent", "http://127.0.0.1:9100/api/v1/status")
     report.check(json.loads(local.stdout)["node"] == "dc1", "dc1's API answers on loopback", "GET /api/v1/status")
 
-    def remote(*arguments):
-        return in_host(DECIDER, "curl", "--silent", "-w", "\n%{http_code}", *arguments, "http://10.255.0.13:9100/metrics").stdout.rpartition("\n")
+    def remote(*arguments, scheme="https"):
+        return in_host(DECIDER, "curl", "--silent", "--cacert", state_directory() / "tls" / "ca.crt", "-w", "\n%{http_code}", *arguments,
+                       f"{scheme}://10.255.0.13:9100/metrics").stdout.rpartition("\n")
 
     refused, shown = remote(), remote("-H", f"Authorization: Bearer {TOKEN}")
     report.check(refused[2] == "401" and "error" in refused[0], "dc2's wants a token from other machines", f"{refused[2]} {refused[0]}")
     report.check(shown[2] == "200" and "glocal_transport_peer_encrypted" in shown[0], "and answers who shows it", f"{len(shown[0])} bytes")
+    plain = remote("-H", f"Authorization: Bearer {TOKEN}", scheme="http")
+    report.check(plain[2] == "400" and "https://" in plain[0], "but only with TLS", f"{plain[2]} {plain[0]}")
 
 
 def run(report, directory):
