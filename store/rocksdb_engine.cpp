@@ -415,7 +415,7 @@ bool takes_direct_writes(rocksdb::Env& env, const std::filesystem::path& directo
   return does;
 }
 
-rocksdb::Options make_options(const std::filesystem::path& directory, std::size_t cache_bytes) {
+rocksdb::Options make_options(std::size_t cache_bytes) {
   rocksdb::Options options;
   options.env = &engine_env();
   options.create_if_missing = true;
@@ -430,7 +430,6 @@ rocksdb::Options make_options(const std::filesystem::path& directory, std::size_
   options.writable_file_max_buffer_size = std::size_t{32} << 10;
   options.bytes_per_sync = std::size_t{256} << 10;
   options.allow_fallocate = false; // 70 MiB for each file, of which the disk is told to discard the rest at once
-  options.use_direct_io_for_flush_and_compaction = takes_direct_writes(*options.env, directory);
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = rocksdb::NewLRUCache(cache_bytes);
   table.block_size = block_bytes;
@@ -479,7 +478,8 @@ open_rocksdb(const std::filesystem::path& directory, const engine_identity& iden
         engine_failure{"Can't make the store's directory " + directory.string() + ": " + fault.message()}};
   const auto merges = std::make_shared<merge_pace>();
   cache_bytes = std::max(cache_bytes, least_cache_bytes);
-  auto options = make_options(directory, cache_bytes);
+  auto options = make_options(cache_bytes);
+  options.use_direct_io_for_flush_and_compaction = takes_direct_writes(*options.env, directory);
   plan_merges(options, merges);
   rocksdb::DB* raw = nullptr;
   const auto status = rocksdb::DB::Open(options, directory.string(), &raw);
@@ -520,6 +520,26 @@ open_rocksdb(const std::filesystem::path& directory, const engine_identity& iden
           engine_failure{"Can't write to the store's directory " + directory.string() + ": " + written.ToString()}};
   }
   return std::unique_ptr<engine>{std::move(out)};
+}
+
+expected<void, engine_failure> check_rocksdb(const std::filesystem::path& directory, const engine_identity& identity) {
+  // A merge of the other process may take a file away between the list of them and the look into it.
+  constexpr int tries = 3;
+  auto options = make_options(least_cache_bytes);
+  options.create_if_missing = false;
+  options.max_open_files = 64; // and only when they are looked into
+  for (int i = 0; i < tries; ++i) {
+    rocksdb::DB* raw = nullptr;
+    const bool is_open = rocksdb::DB::OpenForReadOnly(options, directory.string(), &raw).ok();
+    const std::unique_ptr<rocksdb::DB> db{raw};
+    std::string found;
+    if (!is_open || !db->Get({}, format_key, &found).ok())
+      continue;
+    if (auto problem = compare(directory.string(), found, identity); !problem.empty())
+      return unexpected{engine_failure{std::move(problem)}};
+    break;
+  }
+  return {};
 }
 
 } // namespace glocal::store

@@ -15,4 +15,9 @@ namespace glocal::store {
 [[nodiscard]] expected<std::unique_ptr<engine>, engine_failure>
 open_rocksdb(const std::filesystem::path& directory, const engine_identity& identity, std::size_t cache_bytes = 0);
 
+/// Whether open_rocksdb would refuse `directory` for what it says of itself. Only reads, and another process may have
+/// it open. What is not there or can't be read passes.
+[[nodiscard]] expected<void, engine_failure> check_rocksdb(const std::filesystem::path& directory,
+                                                           const engine_identity& identity);
+
 } // namespace glocal::store

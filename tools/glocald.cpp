@@ -6,6 +6,7 @@
 #include "dataplane/dpdk/socket_closer.hpp"
 #include "node/config.hpp"
 #include "node/daemon/daemon.hpp"
+#include "node/daemon/start_checks.hpp"
 #include "node/process.hpp"
 #include "node/process_heap.hpp"
 #include "tools/keeper.hpp"
@@ -99,10 +100,11 @@ void start_socket_closer() {
   glocal::dataplane::use_socket_closer(ends[0]);
 }
 
-/// Whether the program that is in this one's place by now starts, and takes the cluster file as it is by now.
+/// Whether the program that is in this one's place by now starts, with the cluster file and the machine as they are.
 bool may_upgrade(const arguments& given) {
-  const auto tried = glocal::node::run_checked(
-      {.argv = {given.command.front(), "--check", "--config", given.config, "--node", given.node}});
+  auto words = given.command;
+  words.emplace_back("--check");
+  const auto tried = glocal::node::run_checked({.argv = words});
   if (!tried)
     spdlog::error("no upgrade, the node goes on as it is: {}", tried.error().message);
   return tried.has_value();
@@ -135,8 +137,13 @@ int run_node(const arguments& given) {
   const auto first_cpus = glocal::usable_cpus();
   if (!take_processors(*config->find_node(given.node))) // also of a check, which an upgrade relies on
     return host_unfit;
-  if (given.only_checks)
-    return done;
+  const glocal::node::daemon_options options{given.run_dir, given.data_dir, given.certificates};
+  if (given.only_checks) {
+    const auto fit = glocal::node::check_start(*config, *config->find_node(given.node), options);
+    if (!fit)
+      std::fprintf(stderr, "glocald: %s\n", fit.error().c_str());
+    return fit ? done : host_unfit;
+  }
 
   if (config->find_node(given.node)->has(glocal::node::role::edge))
     start_socket_closer();
@@ -145,11 +152,10 @@ int run_node(const arguments& given) {
     return host_unfit;
   const auto ending = block_ending_signals();
   std::string failure;
-  auto daemon = glocal::node::daemon::start(*config, given.node, {given.run_dir, given.data_dir, given.certificates},
-                                            [&](std::string why) {
-                                              failure = std::move(why);
-                                              kill(getpid(), SIGUSR1);
-                                            });
+  auto daemon = glocal::node::daemon::start(*config, given.node, options, [&](std::string why) {
+    failure = std::move(why);
+    kill(getpid(), SIGUSR1);
+  });
   if (!daemon) {
     spdlog::critical("{}", daemon.error());
     return host_unfit;
@@ -204,7 +210,7 @@ int main(int argc, char** argv) {
                  "start the node again when it fails, so often within a minute (systemd does it better: 0)")
       ->take_last()
       ->capture_default_str();
-  app.add_flag("--check", given.only_checks, "read the cluster file, and end");
+  app.add_flag("--check", given.only_checks, "see whether the node would start, and end; it may be running");
   app.set_version_flag("--version", GLOCAL_VERSION);
   try {
     app.parse(argc, argv);
@@ -217,7 +223,7 @@ int main(int argc, char** argv) {
   std::error_code unknown;
   given.command.front() = std::filesystem::read_symlink("/proc/self/exe", unknown);
   signal(upgrade_signal, SIG_IGN); // by a keeper, and by a node until it waits for it
-  if (given.restarts == 0)
+  if (given.restarts == 0 || given.only_checks)
     return run_node(given);
   glocal::keeper_options keeping;
   keeping.max_restarts = given.restarts;

@@ -17,7 +17,6 @@
 #include "base/random.hpp"
 #include "dataplane/dpdk/lcores.hpp"
 #include "dataplane/dpdk/port.hpp"
-#include "node/credentials.hpp"
 #include "node/daemon/api.hpp"
 #include "node/daemon/catalogue_api.hpp"
 #include "node/daemon/data_directory.hpp"
@@ -26,6 +25,7 @@
 #include "node/daemon/lisp_api.hpp"
 #include "node/daemon/packet_trace.hpp"
 #include "node/daemon/rate_sampler.hpp"
+#include "node/daemon/start_checks.hpp"
 #include "node/daemon/store_watches.hpp"
 #include "node/daemon/vnf_drivers.hpp"
 #include "node/edge_actors.hpp"
@@ -40,7 +40,6 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdlib>
-#include <fstream>
 #include <limits>
 
 namespace glocal::node {
@@ -82,25 +81,6 @@ std::vector<named_port> named_ports(const cluster_config& config, const node_con
   return out;
 }
 
-/// Null where nodes speak without TLS.
-expected<std::shared_ptr<const runtime::tls_context>, std::string>
-tls_context_of(const cluster_config& config, const std::string& node, std::filesystem::path certificates) {
-  if (!config.uses_tls())
-    return std::shared_ptr<const runtime::tls_context>{};
-  if (certificates.empty())
-    certificates = config.security.certificates;
-  auto loaded = runtime::tls_context::load(certificate_files(certificates, node), node, config.name);
-  if (loaded) {
-    if ((*loaded)->not_after() - std::chrono::system_clock::now() < renewal_notice)
-      spdlog::warn("the certificate of {} expires on {}", node, expiry_text((*loaded)->not_after()));
-    return std::move(*loaded);
-  }
-  std::string why = "nodes of this cluster speak TLS, and what that needs is not right:";
-  for (const auto& problem : loaded.error())
-    why += "\n  " + to_string(problem);
-  return unexpected{std::move(why)};
-}
-
 expected<std::shared_ptr<const store::hash_ring>, std::string> ring_of(const cluster_config& config) {
   std::vector<store::ring_node> nodes;
   for (const auto* node : config.nodes_with(role::store))
@@ -109,20 +89,6 @@ expected<std::shared_ptr<const store::hash_ring>, std::string> ring_of(const clu
   if (!ring)
     return unexpected{std::string{"the store's slots can't be placed: the cluster file names no store node"}};
   return std::make_shared<const store::hash_ring>(std::move(*ring));
-}
-
-/// Nothing where the API is to be had by the socket alone.
-expected<std::optional<tcp_access>, std::string> tcp_access_of(const node_config& self) {
-  if (!self.api)
-    return std::optional<tcp_access>{};
-  tcp_access out{self.api->listen, {}};
-  if (!self.api->token_file.empty()) {
-    auto token = read_api_token(self.api->token_file);
-    if (!token)
-      return unexpected{"the API's token: " + to_string(token.error())};
-    out.token = std::move(*token);
-  }
-  return std::optional{std::move(out)};
 }
 
 } // namespace
@@ -136,6 +102,7 @@ struct daemon::parts {
   const cluster_config& config;
   const node_config& self;
   const daemon_options options;
+  const store_paths on_disk{options.data_dir, self.name};
   const std::uint64_t incarnation = wall_clock();
   const std::chrono::steady_clock::time_point started = std::chrono::steady_clock::now();
 
@@ -190,9 +157,6 @@ struct daemon::parts {
   [[nodiscard]] caf::actor edge_client() const {
     return config.store.cache_entries == 0 ? client() : directory->find(actors::store_cache_name);
   }
-  [[nodiscard]] std::filesystem::path register_directory() const {
-    return options.data_dir / (self.name + ".store-register");
-  }
   /// For people; empty where the register is embedded.
   [[nodiscard]] std::string register_text() const;
   /// All that this edge publishes hangs on it; another incarnation has another.
@@ -223,15 +187,10 @@ expected<void, std::string> daemon::parts::start() {
   std::filesystem::create_directories(options.run_dir, failure);
   if (failure)
     return unexpected{options.run_dir.string() + ": " + failure.message()};
-  auto access = tcp_access_of(self);
-  if (!access)
-    return unexpected{access.error()};
-  auto context = tls_context_of(config, self.name, options.certificates);
-  if (!context)
-    return unexpected{context.error()};
-  certificate = std::move(*context);
-  if (*access && config.uses_tls(*self.api))
-    (*access)->certificate = certificate;
+  auto secrets = read_secrets(config, self, options);
+  if (!secrets)
+    return unexpected{secrets.error()};
+  certificate = secrets->certificate;
   auto placed = ring_of(config);
   if (!placed)
     return unexpected{placed.error()};
@@ -286,7 +245,8 @@ expected<void, std::string> daemon::parts::start() {
   add_catalogue_api(handlers, *system, transport, config);
   add_instance_api(handlers, *system, transport, config);
   add_packet_trace(handlers, *system, {config, self, directory, traces, counters});
-  api = std::make_unique<http_api>(options.run_dir / (self.name + ".sock"), std::move(handlers), std::move(*access));
+  api =
+      std::make_unique<http_api>(options.run_dir / (self.name + ".sock"), std::move(handlers), std::move(secrets->api));
   if (auto answering = api->start(); !answering)
     return answering;
   if (self.api)
@@ -305,7 +265,7 @@ expected<void, std::string> daemon::parts::open_engine() {
   if (auto prepared = prepare_data_directory(options.data_dir, options.run_dir, self.name); !prepared)
     return prepared;
   const store::engine_identity identity{config.name, static_cast<store::slot_id>(config.store.slots)};
-  auto opened = store::open_rocksdb(options.data_dir / (self.name + ".store"), identity, store_memory_bytes() / 8);
+  auto opened = store::open_rocksdb(on_disk.rows, identity, store_memory_bytes() / 8);
   if (!opened)
     return unexpected{opened.error().message};
   engine = std::move(*opened);
@@ -313,29 +273,10 @@ expected<void, std::string> daemon::parts::open_engine() {
   return open_register();
 }
 
-/// Nodes that restart one after the other with another kind of register would have two at a time: what the first start
-/// chose, stays.
 expected<void, std::string> daemon::parts::open_register() {
-  const auto embedded = register_directory();
-  const auto elsewhere = options.data_dir / (self.name + ".store-register-in-etcd");
-  const bool wants_etcd = config.store.where != store_register::embedded;
-  const auto& other = wants_etcd ? embedded : elsewhere;
-  std::error_code failure;
-  if (std::filesystem::exists(other, failure))
-    return unexpected{
-        other.string() + ": the register of this node's slots " +
-        (wants_etcd ? "is embedded, and the cluster file wants it in etcd"
-                    : "is in etcd, and the cluster file wants it embedded") +
-        "; it can't move: write 'register' as it was, or begin with empty directories on all store nodes"};
-  if (wants_etcd) {
-    std::ofstream mark{elsewhere};
-    if (!(mark << "The register of this node's slots is in etcd.\n") || !mark.flush())
-      return unexpected{elsewhere.string() + ": can't be written"};
+  if (config.store.where != store_register::embedded)
     etcd = std::make_shared<store::etcd_client>(store::etcd_settings{config.etcd_endpoints()});
-  } else if (std::filesystem::create_directories(embedded, failure); failure) {
-    return unexpected{embedded.string() + ": " + failure.message()};
-  }
-  return {};
+  return settle_register(on_disk, config.store.where);
 }
 
 std::string daemon::parts::register_text() const {
@@ -469,7 +410,9 @@ std::vector<runtime::child_spec> daemon::parts::node_children() {
   };
   if (is_store() && !etcd)
     add(std::string{actors::register_server_name}, [this](caf::local_actor& parent) {
-      const auto open = [this] { return store::open_rocksdb(register_directory(), {config.name, ring->slot_count()}); };
+      const auto open = [this] {
+        return store::open_rocksdb(on_disk.embedded_register, {config.name, ring->slot_count()});
+      };
       return parent.spawn<actors::embedded_register_server, caf::detached>(transport, open, ring->slot_count());
     });
   if (is_store())
@@ -488,9 +431,7 @@ std::vector<runtime::child_spec> daemon::parts::node_children() {
       storage.slot_count = ring->slot_count();
       storage.memory_bytes = store_memory_bytes();
       storage.log.has_spares_at_once = config.store.reserve_mib > 0;
-      storage.open_log = [directory = options.data_dir / (self.name + ".store-log")] {
-        return store::open_log_directory(directory);
-      };
+      storage.open_log = [directory = on_disk.log] { return store::open_log_directory(directory); };
       return parent.spawn<actors::store_node>(settings, transport, storage);
     });
   add(std::string{actors::store_client_name}, [this](caf::local_actor& parent) {

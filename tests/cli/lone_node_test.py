@@ -1,4 +1,5 @@
-"""A store node that is run as its systemd unit says keeps its rows when its run directory goes, and keeps to its processors.
+"""A store node that is run as its systemd unit says keeps its rows when its run directory goes, keeps to its processors, and
+begins no upgrade that would end it.
 Usage: lone_node_test.py GLOCALD"""
 
 import contextlib
@@ -40,6 +41,7 @@ class LoneNode(unittest.TestCase):
         self.cluster = CLUSTER.replace("PORT", str(held.getsockname()[1]))
         self.file.write_text(self.cluster)
         self.command = [GLOCALD, *of_unit("ExecStart").replace(" /", f" {root}/").split()[1:]]
+        self.check = [GLOCALD, *of_unit("ExecReload").replace(" /", f" {root}/").split()[1:]]
         self.run_dir = root / "run" / of_unit("RuntimeDirectory")
 
     @contextlib.contextmanager
@@ -100,6 +102,30 @@ class LoneNode(unittest.TestCase):
             self.file.write_text(self.cluster)
             self.upgrade(node, until=["upgrading", "is up"])
             self.assertEqual(self.cpus_of(node), usable)
+
+    def test_a_node_goes_on_as_it_is_when_it_would_not_start_again(self):
+        changes = [("slots: 4", "slots: 8", "that number can't change"),
+                   ("cluster: lone", "cluster: other", "belongs to cluster 'lone'"),
+                   ("slots: 4", "slots: 4, register: {etcd: local}", "it can't move"),
+                   ("nodes:", "security: {tls: on, certificates: pki}\nnodes:", "s1.key"),
+                   ("[store]", "[store], api: {listen: '127.0.0.1:9', token_file: token}", "the API's token"),
+                   ("[store]", "[store, lisp], lisp: {listen: 192.0.2.1}", "can't listen at 192.0.2.1")]
+        with self.running(self.command) as node:
+            self.ask("put", "-d", '{"table": "user", "key": "k", "value": "kept"}')
+            for old, new, reason in changes:
+                self.file.write_text(self.cluster.replace(old, new))
+                refused = subprocess.run(self.check, text=True, capture_output=True, timeout=60)
+                self.assertEqual(refused.returncode, 4, refused.stderr)
+                self.assertIn(reason, refused.stderr)
+                self.upgrade(node, until=["no upgrade"])
+                self.assertIn("kept", self.ask("get?table=user&key=k"))
+            self.file.write_text(self.cluster)
+            subprocess.run(self.check, check=True, timeout=60)
+            self.upgrade(node, until=["upgrading", "is up"])
+
+    def test_a_check_makes_nothing(self):
+        subprocess.run(self.check, check=True, timeout=60)
+        self.assertEqual([path.name for path in self.file.parents[2].iterdir()], ["etc"])
 
     def test_a_processor_that_is_not_there_is_refused(self):
         self.give_cpus("0,1023")

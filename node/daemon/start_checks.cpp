@@ -1,0 +1,92 @@
+#include "node/daemon/start_checks.hpp"
+
+#include "base/descriptor.hpp"
+#include "base/log.hpp"
+#include "base/socket_address.hpp"
+#include "node/credentials.hpp"
+#include "node/daemon/data_directory.hpp"
+#include "node/daemon/lisp_api.hpp"
+#include "store/rocksdb_engine.hpp"
+
+#include <cerrno>
+#include <cstring>
+
+namespace glocal::node {
+namespace {
+
+expected<std::shared_ptr<const runtime::tls_context>, std::string>
+read_certificate(const cluster_config& config, const std::string& node, std::filesystem::path certificates) {
+  if (certificates.empty())
+    certificates = config.security.certificates;
+  auto loaded = runtime::tls_context::load(certificate_files(certificates, node), node, config.name);
+  if (loaded) {
+    if ((*loaded)->not_after() - std::chrono::system_clock::now() < renewal_notice)
+      spdlog::warn("the certificate of {} expires on {}", node, expiry_text((*loaded)->not_after()));
+    return std::move(*loaded);
+  }
+  std::string why = "nodes of this cluster speak TLS, and what that needs is not right:";
+  for (const auto& problem : loaded.error())
+    why += "\n  " + to_string(problem);
+  return unexpected{std::move(why)};
+}
+
+expected<void, std::string> check_addresses(const node_config& self) {
+  auto addresses = self.api_addresses();
+  if (self.has(role::lisp))
+    addresses.insert(addresses.end(), self.lisp_listen.begin(), self.lisp_listen.end());
+  for (const auto& address : addresses) {
+    socket_address name{address, 0};
+    const descriptor probe{::socket(name.storage.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0)};
+    if (!probe || ::bind(probe.get(), name.get(), name.size) != 0) {
+      const std::string why = std::strerror(errno);
+      return unexpected{"node " + self.name + " can't listen at " + to_string(address) + ": " + why +
+                        "; give this machine that address, or write one that it has"};
+    }
+  }
+  return {};
+}
+
+} // namespace
+
+expected<node_secrets, std::string> read_secrets(const cluster_config& config, const node_config& self,
+                                                 const daemon_options& options) {
+  node_secrets out;
+  if (self.api)
+    out.api = tcp_access{self.api->listen, {}};
+  if (self.api && !self.api->token_file.empty()) {
+    auto token = read_api_token(self.api->token_file);
+    if (!token)
+      return unexpected{"the API's token: " + to_string(token.error())};
+    out.api->token = std::move(*token);
+  }
+  if (!config.uses_tls())
+    return out;
+  auto certificate = read_certificate(config, self.name, options.certificates);
+  if (!certificate)
+    return unexpected{certificate.error()};
+  out.certificate = std::move(*certificate);
+  if (self.api && config.uses_tls(*self.api))
+    out.api->certificate = out.certificate;
+  return out;
+}
+
+expected<void, std::string> check_start(const cluster_config& config, const node_config& self,
+                                        const daemon_options& options) {
+  if (const auto secrets = read_secrets(config, self, options); !secrets)
+    return unexpected{secrets.error()};
+  if (self.has(role::lisp))
+    if (const auto sites = lisp_settings_of(config, self.name, 0); !sites)
+      return unexpected{sites.error()};
+  if (self.has(role::store) && config.store.backend != store_backend::etcd) {
+    const store_paths paths{options.data_dir, self.name};
+    if (auto kept = check_register_stays(paths, config.store.where); !kept)
+      return kept;
+    if (const auto fits =
+            store::check_rocksdb(paths.rows, {config.name, static_cast<store::slot_id>(config.store.slots)});
+        !fits)
+      return unexpected{fits.error().message};
+  }
+  return check_addresses(self);
+}
+
+} // namespace glocal::node

@@ -1,0 +1,26 @@
+#pragma once
+// What a node needs of its machine, as far as that can be seen while a former process of it still runs: an upgrade
+// that would end the node is not begun. Nothing here changes anything.
+
+#include "node/daemon/daemon.hpp"
+#include "node/daemon/http_api.hpp"
+
+namespace glocal::node {
+
+struct node_secrets {
+  /// Null where nodes speak without TLS.
+  std::shared_ptr<const runtime::tls_context> certificate;
+  /// Nothing where the API is to be had by the socket alone.
+  std::optional<tcp_access> api;
+};
+
+/// Warns of a certificate that expires soon. @error for the operator.
+[[nodiscard]] expected<node_secrets, std::string> read_secrets(const cluster_config& config, const node_config& self,
+                                                               const daemon_options& options);
+
+/// Looks at its secrets, its addresses and its store's directory. Not at what the running process has taken: ports,
+/// cards, memory. @error for the operator: the first reason why it would not start.
+[[nodiscard]] expected<void, std::string> check_start(const cluster_config& config, const node_config& self,
+                                                      const daemon_options& options);
+
+} // namespace glocal::node
