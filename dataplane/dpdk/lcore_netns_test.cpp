@@ -474,6 +474,11 @@ TEST_CASE("what came while the edge was down is counted when it is back, by whic
   shell("ip link del edge6");
 }
 
+TEST_CASE("what another number of lcores has left is not believed when that number comes back") {
+  for (const std::size_t count : {2U, 1U, 2U, 3U, 1U})
+    CHECK(start_lcore(count, "/run/some.flows")->cold() == cold_start::new_file);
+}
+
 TEST_CASE("after a restart each flow is with the lcore that gets its packets, and EIDs are known") {
   constexpr std::uint32_t flows = 64;
   const auto tuple = [](std::uint32_t number) {

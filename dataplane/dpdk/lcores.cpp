@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <array>
 #include <bitset>
+#include <cstdio>
 #include <cstring>
 #include <optional>
 #include <random>
@@ -33,6 +34,13 @@ std::uint64_t spread_seed(const std::string& flow_file) {
   if (kept && load_native<std::uint64_t>(kept->data()) == 0)
     std::memcpy(kept->data(), &seed, sizeof seed);
   return kept ? load_native<std::uint64_t>(kept->data()) : seed;
+}
+
+/// They would take memory for good, and be believed when that number of lcores comes back.
+void remove_files_of_others(const switch_config& whole, std::size_t lcores) {
+  for (std::size_t other = 1; other <= max_lcores; ++other)
+    for (std::size_t i = 0; i < other && other != lcores; ++i)
+      (void)std::remove(share_of(whole, i, other).file.path.c_str());
 }
 
 } // namespace
@@ -163,6 +171,8 @@ expected<std::unique_ptr<lcores>, lcore_error> lcores::start(eal&, const lcore_c
   if (made->buffers_ == nullptr)
     return unexpected{lcore_error::no_buffers};
   const auto& file = config.tables.file.path;
+  if (!file.empty())
+    remove_files_of_others(config.tables, count);
   const auto seed = count > 1 ? spread_seed(file) : 0;
   const lcore_spread spread{count, seed};
   // Channels and stage are made before the loops, and wake them only once these run.
