@@ -46,4 +46,13 @@ expected<std::string, file_problem> read_small_file(const std::filesystem::path&
   return text;
 }
 
+expected<std::string, file_problem> read_secret_line(const std::filesystem::path& file) {
+  auto text = read_small_file(file, secrecy::secret);
+  while (text && !text->empty() && (text->back() == '\n' || text->back() == '\r'))
+    text->pop_back();
+  if (text && text->empty())
+    return unexpected{file_problem{file, "no secret in it", "write one line"}};
+  return text;
+}
+
 } // namespace glocal

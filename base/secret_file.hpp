@@ -29,5 +29,7 @@ inline constexpr std::size_t max_small_file_bytes = std::size_t{256} << 10;
 
 /// The whole of a regular file. @error not there, not readable, too large, or a secret that others may read.
 [[nodiscard]] expected<std::string, file_problem> read_small_file(const std::filesystem::path& file, secrecy how);
+/// A secret without the newlines that an editor ends it with. @error also when nothing else is in it.
+[[nodiscard]] expected<std::string, file_problem> read_secret_line(const std::filesystem::path& file);
 
 } // namespace glocal

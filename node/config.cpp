@@ -114,6 +114,10 @@ std::vector<const underlay_port*> node_config::underlay_ports() const {
   return out;
 }
 
+bool cluster_config::speaks_to_etcd(const node_config& node) const noexcept {
+  return store.backend == store_backend::etcd || (store.where != store_register::embedded && node.has(role::store));
+}
+
 bool cluster_config::uses_tls() const noexcept {
   if (security.tls != tls_mode::automatic)
     return security.tls == tls_mode::on;

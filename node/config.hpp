@@ -200,6 +200,11 @@ enum class store_backend : std::uint8_t {
   etcd
 };
 
+/// What an etcd of the operator's wants of its clients: files, and a name. Each may be empty.
+struct etcd_access_config {
+  std::string cacert, cert, key, user, password_file;
+};
+
 struct store_settings {
   store_backend backend = store_backend::federated;
   /// Enough for twenty store nodes. Each has its own log entries, messages and memory: with 256 three nodes take a
@@ -211,6 +216,7 @@ struct store_settings {
   store_register where = store_register::embedded;
   /// Of `etcd`, as `http://10.0.0.1:2379`; `where` and this also say where the backend's is.
   std::vector<std::string> etcd_endpoints;
+  etcd_access_config etcd_access{};
   /// Of each edge's reads of the store; 0 entries: none.
   std::uint32_t cache_entries = 65'536;
   std::uint32_t cache_bytes = 16u << 20;
@@ -294,6 +300,7 @@ struct cluster_config {
   [[nodiscard]] std::vector<const node_config*> etcd_hosts() const;
   /// Of that etcd, local or not; empty when there is none.
   [[nodiscard]] std::vector<std::string> etcd_endpoints() const;
+  [[nodiscard]] bool speaks_to_etcd(const node_config& node) const noexcept;
   /// Whether nodes speak TLS to each other. By the file alone, so that all nodes come to the same answer: `auto` is on
   /// as soon as any node uses a device of a real machine.
   [[nodiscard]] bool uses_tls() const noexcept;

@@ -86,11 +86,7 @@ private:
         report_.error(e, "a secret of " + std::to_string(out.secret.size()) + " characters",
                       "at most " + std::to_string(longest_secret) + " are possible");
     });
-    with(v, "secret_file", [&](auto& e) {
-      text(e, "secret_file", out.secret_file);
-      if (!out.secret_file.empty() && out.secret_file.front() != '/')
-        out.secret_file = directory_ + out.secret_file;
-    });
+    with(v, "secret_file", [&](auto& e) { file_path(e, "secret_file", directory_, out.secret_file); });
     const bool given = tree_.find(v, "secret") != nullptr, in_file = tree_.find(v, "secret_file") != nullptr;
     if (given == in_file)
       report_.error(v, given ? "a key with both 'secret' and 'secret_file'" : "a key without a secret",

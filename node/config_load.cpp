@@ -45,7 +45,7 @@ public:
     with(root, "poll", [&](auto& v) {
       choice<poll_mode>(v, {{"adaptive", poll_mode::adaptive}, {"busy", poll_mode::busy}}, out.poll);
     });
-    with(root, "store", [&](auto& v) { read_store(tree_, report_, v, out.store); });
+    with(root, "store", [&](auto& v) { read_store(tree_, report_, v, directory_, out.store); });
     with(root, "security", [&](auto& v) { security(v, out.security); });
     with(root, "lisp", [&](auto& v) { read_lisp(tree_, report_, v, directory_, out.lisp); });
     with(root, "nodes", [&](auto& v) {
@@ -131,7 +131,7 @@ private:
     if (!keys(v, "security", {"tls", "certificates"}, {}))
       return;
     tls(v, out.tls);
-    with(v, "certificates", [&](auto& e) { file_path(e, "certificates", out.certificates); });
+    with(v, "certificates", [&](auto& e) { file_path(e, "certificates", directory_, out.certificates); });
   }
 
   void node(const value& v, node_config& out) {
@@ -189,7 +189,7 @@ private:
       if (!keys(e, "a node's API", {"listen", "token_file", "tls"}, {"listen"}))
         return;
       with(e, "listen", [&](auto& s) { listen_endpoint(s, api.listen); });
-      with(e, "token_file", [&](auto& s) { file_path(s, "token_file", api.token_file); });
+      with(e, "token_file", [&](auto& s) { file_path(s, "token_file", directory_, api.token_file); });
       tls(e, api.tls);
     });
   }
@@ -221,15 +221,6 @@ private:
         report_.error(e, "'vlan' needs an 'interface' to be on",
                       "remove it: the links that 'glocal up' makes have no tags");
     });
-  }
-
-  /// Relative ones start at the cluster file.
-  void file_path(const value& v, std::string_view what, std::string& out) {
-    out = "?"; // there is one, though unreadable
-    std::string written;
-    text(v, what, written);
-    if (!written.empty())
-      out = (written.front() == '/' ? std::string{} : directory_) + written;
   }
 
   void attachment(const value& v, attachment_config& out) {

@@ -54,7 +54,8 @@ bool is_url(std::string_view text) {
 
 class store_loader : yaml_reader {
 public:
-  using yaml_reader::yaml_reader;
+  store_loader(const yaml_tree& tree, config_report& report, const std::string& directory)
+      : yaml_reader{tree, report}, directory_{directory} {}
 
   void load(const value& v, store_settings& out) {
     if (!keys(v, "store",
@@ -104,11 +105,12 @@ private:
       });
     out.backend = store_backend::etcd;
     out.where = store_register::etcd_local;
-    if (v.what == kind::scalar || !keys(v, "backend", {"etcd"}, {}))
+    if (v.what == kind::scalar || !keys(v, "backend", etcd_keys_, {}))
       return;
-    if (v.children.empty())
+    if (lacks_etcd(v))
       report_.error(v, "a backend without a kind", std::string{backend_help});
     with(v, "etcd", [&](auto& e) { place_of_etcd(e, out, backend_help); });
+    access_to_etcd(v, out);
   }
 
   void config_register(const value& v, store_settings& out) {
@@ -117,11 +119,39 @@ private:
         report_.error(v, "unknown register " + quoted(v.text), std::string{register_help});
       return;
     }
-    if (!keys(v, "register", {"etcd"}, {}))
+    if (!keys(v, "register", etcd_keys_, {}))
       return;
-    if (v.children.empty())
+    if (lacks_etcd(v))
       report_.error(v, "a register without a kind", std::string{register_help});
     with(v, "etcd", [&](auto& e) { place_of_etcd(e, out, register_help); });
+    access_to_etcd(v, out);
+  }
+
+  /// Unless a key that is not known was reported, which may be meant for it.
+  bool lacks_etcd(const value& v) {
+    const auto is_given = [&](std::string_view key) { return tree_.find(v, key) != nullptr; };
+    return !is_given("etcd") && (v.children.empty() || std::ranges::any_of(etcd_keys_, is_given));
+  }
+
+  void access_to_etcd(const value& v, store_settings& store) {
+    auto& out = store.etcd_access;
+    for (const auto& [key, to] : {std::pair{"cacert", &out.cacert},
+                                  {"cert", &out.cert},
+                                  {"key", &out.key},
+                                  {"password_file", &out.password_file}})
+      if (const auto* given = tree_.find(v, key))
+        file_path(*given, key, directory_, *to);
+    with(v, "user", [&](auto& e) { text(e, "user", out.user); });
+    const bool has_tls = !out.cacert.empty() || !out.cert.empty();
+    const auto is_plain = [](const std::string& url) { return url.starts_with("http://"); };
+    if (out.cert.empty() != out.key.empty())
+      report_.error(v, "'cert' and 'key' go together", "write both, or neither");
+    else if (out.user.empty() != out.password_file.empty())
+      report_.error(v, "'user' and 'password_file' go together", "write both, or neither");
+    else if (store.where == store_register::etcd_local && (has_tls || !out.user.empty()))
+      report_.error(v, "the etcd of 'glocal up' has no certificates and no users", "write {etcd: local} alone");
+    else if (has_tls && std::ranges::any_of(store.etcd_endpoints, is_plain))
+      report_.error(v, "certificates, and an endpoint of etcd without TLS", "write https:// for all endpoints");
   }
 
   void place_of_etcd(const value& v, store_settings& out, std::string_view help) {
@@ -147,6 +177,9 @@ private:
     out.where = store_register::etcd;
     out.etcd_endpoints = std::move(read);
   }
+
+  const std::string& directory_;
+  const key_list etcd_keys_{"etcd", "cacert", "cert", "key", "user", "password_file"};
 };
 
 /// The launcher's etcd and what else listens at the node's control address.
@@ -200,8 +233,9 @@ void check_failure_domains(const cluster_config& config, config_report& report) 
 
 } // namespace
 
-void read_store(const yaml_tree& tree, config_report& report, const yaml_value& section, store_settings& out) {
-  store_loader{tree, report}.load(section, out);
+void read_store(const yaml_tree& tree, config_report& report, const yaml_value& section, const std::string& directory,
+                store_settings& out) {
+  store_loader{tree, report, directory}.load(section, out);
 }
 
 void check_store(const cluster_config& config, config_report& report) {

@@ -5,7 +5,8 @@
 
 namespace glocal::node {
 
-void read_store(const yaml_tree& tree, config_report& report, const yaml_value& section, store_settings& out);
+void read_store(const yaml_tree& tree, config_report& report, const yaml_value& section, const std::string& directory,
+                store_settings& out);
 /// Whether there are nodes for the copies, and what the register needs of the nodes.
 void check_store(const cluster_config& config, config_report& report);
 

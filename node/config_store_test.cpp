@@ -202,4 +202,19 @@ TEST_CASE("what is wrong with the store is reported where it is, with what to do
              Catch::Contains("lab.yaml:11:") && Catch::Contains("an etcd listen at ports 2379 and 2380 of 's1'"));
 }
 
+TEST_CASE("what an etcd wants of its clients is given whole, and where it has an effect") {
+  const auto loaded =
+      load_cluster(with_store("{backend: {etcd: 'https://e:1', cacert: ca, cert: /c, key: k}}"), "/etc/lab.yaml");
+  const auto& access = loaded.value().store.etcd_access;
+  CHECK((access.cacert == "/etc/ca" && access.cert == "/c" && access.key == "/etc/k"));
+  const auto [written, error] = GENERATE(table<std::string, std::string>({
+      {"etcd: 'https://e:1', cert: c", "'cert' and 'key' go together"},
+      {"etcd: 'https://e:1', user: u", "'user' and 'password_file' go together"},
+      {"etcd: ['https://e:1', 'http://f:1'], cacert: ca", "an endpoint of etcd without TLS"},
+      {"etcd: local, user: u, password_file: p", "no certificates and no users"},
+      {"cacert: ca", "a register without a kind"},
+  }));
+  CHECK_THAT(store_errors_of(with_store("{register: {" + written + "}}")), Catch::Contains(error));
+}
+
 } // namespace glocal::node

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <iterator>
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -145,6 +146,20 @@ std::vector<file_problem> problems_of_files(const cluster_config& config, const 
   if (api && !api->token_file.empty())
     if (auto token = read_api_token(api->token_file); !token)
       out.push_back(std::move(token.error()));
+  if (config.speaks_to_etcd(*config.find_node(node)))
+    std::ranges::move(problems_of_files(config.store.etcd_access), std::back_inserter(out));
+  return out;
+}
+
+std::vector<file_problem> problems_of_files(const etcd_access_config& etcd) {
+  std::vector<file_problem> out;
+  for (const auto* file : {&etcd.cacert, &etcd.cert, &etcd.key, &etcd.password_file}) {
+    if (file->empty())
+      continue;
+    const bool is_secret = file == &etcd.key || file == &etcd.password_file;
+    if (auto read = is_secret ? read_secret_line(*file) : read_small_file(*file, secrecy::open); !read)
+      out.push_back(std::move(read.error()));
+  }
   return out;
 }
 

@@ -38,9 +38,10 @@ inline constexpr std::chrono::days renewal_notice{30};
 [[nodiscard]] expected<void, file_problem> make_cluster_certificates(const std::filesystem::path& directory,
                                                                      const cluster_config& config);
 
-/// What is wrong with the files that `node` needs on this machine: certificates, where nodes speak TLS, and its API's
-/// token. REQUIRES: `node` is one of `config`.
+/// What is wrong with the files that `node` needs on this machine: certificates, where nodes speak TLS, its API's
+/// token, and what etcd wants of it. REQUIRES: `node` is one of `config`.
 [[nodiscard]] std::vector<file_problem> problems_of_files(const cluster_config& config, const std::string& node);
+[[nodiscard]] std::vector<file_problem> problems_of_files(const etcd_access_config& etcd);
 /// When the certificate of `node` expires, and whether that is soon: for people. Empty when it can't be loaded.
 [[nodiscard]] std::string certificate_expiry(const cluster_config& config, const std::string& node);
 /// `2028-11-23 23:00 UTC (in 729 days)`; soon or past, it says so.

@@ -104,6 +104,14 @@ void yaml_reader::text(const value& v, std::string_view what, std::string& out) 
     out = v.text;
 }
 
+void yaml_reader::file_path(const value& v, std::string_view what, const std::string& directory, std::string& out) {
+  out = "?"; // there is one, though unreadable
+  std::string written;
+  text(v, what, written);
+  if (!written.empty())
+    out = (written.front() == '/' ? std::string{} : directory) + written;
+}
+
 void yaml_reader::device(const value& v, std::string& out) {
   if (!scalar(v, "an interface", "write the device's name, as 'ip link' shows it"))
     return;

@@ -82,6 +82,8 @@ protected:
   void name(const value& v, std::string& out);
   /// Any text but none.
   void text(const value& v, std::string_view what, std::string& out);
+  /// A relative one starts at `directory`, which ends with its slash or is empty.
+  void file_path(const value& v, std::string_view what, const std::string& directory, std::string& out);
   /// Name of a network device.
   void device(const value& v, std::string& out);
   /// The same, or `pci:ADDRESS[,ARGUMENTS]`.

@@ -144,7 +144,6 @@ struct daemon::parts {
   [[nodiscard]] expected<void, std::string> start_lcore();
   [[nodiscard]] std::size_t store_memory_bytes() const;
   [[nodiscard]] expected<void, std::string> open_engine();
-  [[nodiscard]] expected<void, std::string> open_register();
   [[nodiscard]] expected<void, std::string> open_map_server();
   [[nodiscard]] expected<void, std::string> open_lisp_port(const std::vector<ip_address>& addresses);
   void start_actors();
@@ -205,10 +204,12 @@ expected<void, std::string> daemon::parts::start() {
 
   system_options = std::make_unique<runtime::system_config>(runtime::system_options{.node = self.name});
   system = std::make_unique<caf::actor_system>(*system_options);
-  if (is_on_etcd()) {
+  if (config.speaks_to_etcd(self)) {
     store::etcd_settings way;
     way.endpoints = config.etcd_endpoints();
-    way.stream_time = etcd_stream_time;
+    way.access = std::move(secrets->etcd);
+    if (is_on_etcd())
+      way.stream_time = etcd_stream_time;
     etcd = std::make_shared<store::etcd_client>(std::move(way));
   }
   if (is_store())
@@ -238,6 +239,8 @@ expected<void, std::string> daemon::parts::start() {
     sources.talkers = talkers;
   }
   sources.slots = meters;
+  if (certificate)
+    sources.certified_until = certificate->not_after();
   sources.store_register = register_text();
   sources.store_is_etcd = is_on_etcd();
   const auto* counters = sources.counters;
@@ -270,12 +273,6 @@ expected<void, std::string> daemon::parts::open_engine() {
     return unexpected{opened.error().message};
   engine = std::move(*opened);
   meters = std::make_shared<actors::slot_meters>(config.store.slots);
-  return open_register();
-}
-
-expected<void, std::string> daemon::parts::open_register() {
-  if (config.store.where != store_register::embedded)
-    etcd = std::make_shared<store::etcd_client>(store::etcd_settings{config.etcd_endpoints()});
   return settle_register(on_disk, config.store.where);
 }
 

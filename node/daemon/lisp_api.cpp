@@ -17,14 +17,9 @@ namespace {
 expected<std::string, std::string> secret_of(const lisp_key_config& key) {
   if (key.secret_file.empty())
     return key.secret;
-  auto read = read_small_file(key.secret_file, secrecy::secret);
+  auto read = read_secret_line(key.secret_file);
   if (!read)
     return unexpected{to_string(read.error())};
-  // An editor's last newline is not part of it.
-  while (!read->empty() && (read->back() == '\n' || read->back() == '\r'))
-    read->pop_back();
-  if (read->empty())
-    return unexpected{key.secret_file + ": no secret in it; write one line"};
   return std::move(*read);
 }
 

@@ -37,6 +37,11 @@ void add_node(exposition& out, const status_sources& node) {
   out.add({{"version", GLOCAL_VERSION}, {"roles", roles}}, std::uint64_t{1});
   out.family("glocal_node_uptime_seconds", "gauge", "Since the process started.");
   out.add({}, std::chrono::duration<double>(std::chrono::steady_clock::now() - node.started).count());
+  if (!node.certified_until)
+    return;
+  out.family("glocal_node_certificate_expiry_timestamp_seconds", "gauge",
+             "When the node's certificate or its authority expires; from then on no new connection is made.");
+  out.add({}, static_cast<std::uint64_t>(std::chrono::system_clock::to_time_t(*node.certified_until)));
 }
 
 void add_ports(exposition& out, const status_sources& node) {

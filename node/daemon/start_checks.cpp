@@ -30,6 +30,13 @@ read_certificate(const cluster_config& config, const std::string& node, std::fil
   return unexpected{std::move(why)};
 }
 
+expected<store::etcd_access, std::string> read_etcd_access(const etcd_access_config& files) {
+  if (const auto problems = problems_of_files(files); !problems.empty())
+    return unexpected{"for etcd: " + to_string(problems.front())};
+  const auto password = files.user.empty() ? "" : read_secret_line(files.password_file).value_or("");
+  return store::etcd_access{files.cacert, files.cert, files.key, files.user, password};
+}
+
 expected<void, std::string> check_addresses(const node_config& self) {
   auto addresses = self.api_addresses();
   if (self.has(role::lisp))
@@ -58,6 +65,12 @@ expected<node_secrets, std::string> read_secrets(const cluster_config& config, c
     if (!token)
       return unexpected{"the API's token: " + to_string(token.error())};
     out.api->token = std::move(*token);
+  }
+  if (config.speaks_to_etcd(self)) {
+    auto access = read_etcd_access(config.store.etcd_access);
+    if (!access)
+      return unexpected{access.error()};
+    out.etcd = std::move(*access);
   }
   if (!config.uses_tls())
     return out;

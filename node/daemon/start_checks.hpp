@@ -4,6 +4,7 @@
 
 #include "node/daemon/daemon.hpp"
 #include "node/daemon/http_api.hpp"
+#include "store/etcd/etcd_client.hpp"
 
 namespace glocal::node {
 
@@ -12,6 +13,7 @@ struct node_secrets {
   std::shared_ptr<const runtime::tls_context> certificate;
   /// Nothing where the API is to be had by the socket alone.
   std::optional<tcp_access> api;
+  store::etcd_access etcd;
 };
 
 /// Warns of a certificate that expires soon. @error for the operator.

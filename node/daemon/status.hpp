@@ -51,6 +51,8 @@ struct status_sources {
   std::string store_register{};
   /// That is where the whole store is.
   bool store_is_etcd = false;
+  /// Nothing where nodes speak without TLS.
+  std::optional<std::chrono::system_clock::time_point> certified_until{};
 };
 
 /// Living actors, their state summaries renewed. Waits at most `patience` for actors that are busy.

@@ -1,10 +1,13 @@
 #include "store/etcd/etcd_client.hpp"
 
+#include "base/log.hpp"
+#include "store/etcd/auth_codec.hpp"
 #include "store/etcd/etcd_codec.hpp"
 
 #include <curl/curl.h>
 
 #include <algorithm>
+#include <array>
 #include <list>
 #include <mutex>
 #include <stdexcept>
@@ -22,6 +25,10 @@ namespace {
 
 /// After every endpoint has failed once, and between connections of a stream.
 constexpr auto pause = 50ms;
+/// Between two requests for a token: each takes etcd a tenth of a second (bcrypt).
+constexpr auto token_pause = 1s;
+/// Between two warnings of one endpoint.
+constexpr auto warning_pause = 10s;
 constexpr long max_connections_per_endpoint = 16;
 /// A line of a stream is as long as its changes are many, as of a lease that ends. It is given in fragments of this
 /// size, and has the bound where one event fills it.
@@ -35,6 +42,28 @@ int discard_at_close(void*, curl_socket_t socket, curlsocktype) {
   return CURL_SOCKOPT_OK;
 }
 
+using header_list = std::shared_ptr<curl_slist>;
+
+header_list headers_with(const std::string& token) {
+  auto* all = ::curl_slist_append(::curl_slist_append(nullptr, "Content-Type: application/json"), "Expect:");
+  if (!token.empty())
+    all = ::curl_slist_append(all, ("Authorization: " + token).c_str());
+  return {all, ::curl_slist_free_all};
+}
+
+void secure(CURL* easy, const etcd_access& access) {
+  // With HTTP/2 a call that is given up would leave its connection open, and so could still arrive.
+  ::curl_easy_setopt(easy, CURLOPT_HTTP_VERSION, long{CURL_HTTP_VERSION_1_1});
+  if (!access.cacert.empty()) {
+    ::curl_easy_setopt(easy, CURLOPT_CAINFO, access.cacert.c_str());
+    ::curl_easy_setopt(easy, CURLOPT_CAPATH, static_cast<const char*>(nullptr));
+  }
+  if (!access.cert.empty()) {
+    ::curl_easy_setopt(easy, CURLOPT_SSLCERT, access.cert.c_str());
+    ::curl_easy_setopt(easy, CURLOPT_SSLKEY, access.key.c_str());
+  }
+}
+
 } // namespace
 
 class etcd_client::worker {
@@ -45,8 +74,8 @@ public:
     if (multi_ == nullptr)
       throw std::runtime_error{"no client of etcd: libcurl can't be initialised, or there is no endpoint"};
     ::curl_multi_setopt(multi_, CURLMOPT_MAX_HOST_CONNECTIONS, max_connections_per_endpoint);
-    headers_ = ::curl_slist_append(nullptr, "Content-Type: application/json");
-    headers_ = ::curl_slist_append(headers_, "Expect:");
+    if (settings_.access.user.empty())
+      headers_ = headers_with({});
     thread_ = std::thread{[this] { run(); }};
   }
 
@@ -60,7 +89,6 @@ public:
     for (auto& each : transfers_)
       detach(each);
     ::curl_multi_cleanup(multi_);
-    ::curl_slist_free_all(headers_);
   }
 
   struct transfer {
@@ -80,7 +108,12 @@ public:
     stream_id id = 0;
     worker* owner = nullptr;
     CURL* easy = nullptr;
+    /// Of the attempt. `denial`: the line by which a stream was refused.
+    header_list headers{};
+    std::array<char, CURL_ERROR_SIZE> failure{};
+    std::string denial{};
 
+    [[nodiscard]] bool asks_for_token() const { return id == 0; }
     [[nodiscard]] bool is_stream() const { return static_cast<bool>(on_line); }
   };
 
@@ -119,12 +152,17 @@ private:
       return 0; // libcurl fails the transfer
     }
     self.answer.append(data, size);
-    if (!self.is_stream())
+    long status = 0;
+    ::curl_easy_getinfo(self.easy, CURLINFO_RESPONSE_CODE, &status);
+    if (!self.is_stream() || status >= 400)
       return size;
     std::size_t begin = 0;
     const auto fresh = self.answer.size() - size;
     for (auto end = self.answer.find('\n', fresh); end != std::string::npos; end = self.answer.find('\n', begin)) {
-      if (!self.on_line(std::string_view{self.answer}.substr(begin, end - begin)))
+      const auto line = std::string_view{self.answer}.substr(begin, end - begin);
+      if (etcd::is_denial(line))
+        self.denial = line;
+      if (!self.denial.empty() || !self.on_line(line))
         return 0;
       begin = end + 1;
       self.uncut_bytes = 0;
@@ -182,6 +220,10 @@ private:
     if (!each.is_over && each.easy == nullptr) {
       if (now < each.not_before)
         return each.not_before;
+      if (!headers_ && !each.asks_for_token() && (each.is_stream() || now < each.deadline)) {
+        ask_for_token();
+        return now + pause;
+      }
       attempt(each);
     }
     if (each.is_over || !each.may_be_twinned)
@@ -193,6 +235,45 @@ private:
     transfers_.emplace_back(each).easy = nullptr;
     each.has_twin = true;
     return clock::time_point::max();
+  }
+
+  void ask_for_token() {
+    if (is_asking_for_token_ || clock::now() < token_answered_ + token_pause)
+      return;
+    is_asking_for_token_ = true;
+    const auto take = [this](const reply& got) {
+      is_asking_for_token_ = false;
+      token_answered_ = clock::now();
+      if (const auto token = etcd::token_of(got.body))
+        headers_ = headers_with(*token);
+      else if (got.status != 0)
+        warn(preferred_, "user " + settings_.access.user + ": " + got.body);
+      return true;
+    };
+    transfers_.push_back({.path = "/v3/auth/authenticate",
+                          .body = etcd::authenticate_request(settings_.access.user, settings_.access.password),
+                          .done = take,
+                          .takes_refusals = true,
+                          .deadline = clock::now() + settings_.deadline,
+                          .owner = this});
+  }
+
+  /// Tokens end when they are not used, and when users change. It is only worth a word when a new one does not help.
+  void on_denial(const transfer& each) {
+    if (each.headers != headers_)
+      return;
+    if (settings_.access.user.empty() || clock::now() < token_answered_ + token_pause)
+      warn(each.endpoint, each.denial);
+    else
+      headers_.reset();
+  }
+
+  void warn(std::size_t endpoint, std::string_view why) {
+    constexpr std::size_t longest = 300;
+    if (auto& next = next_warning_[endpoint]; clock::now() >= next) {
+      next = clock::now() + warning_pause;
+      spdlog::warn("etcd at {}: {}", settings_.endpoints[endpoint], why.substr(0, longest));
+    }
   }
 
   void attempt(transfer& each) {
@@ -207,6 +288,8 @@ private:
     each.answer.clear();
     each.uncut_bytes = 0;
     each.overflowed = false;
+    each.denial.clear();
+    each.headers = each.asks_for_token() ? headers_with({}) : headers_;
     each.endpoint = preferred_;
     const auto url = settings_.endpoints[each.endpoint] + each.path;
     const auto patience = each.may_be_twinned ? left : std::min(left, settings_.attempt_timeout);
@@ -218,12 +301,13 @@ private:
     ::curl_easy_setopt(easy, CURLOPT_NOPROXY, "*");
     ::curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
     ::curl_easy_setopt(easy, CURLOPT_SOCKOPTFUNCTION, &discard_at_close);
-    ::curl_easy_setopt(easy, CURLOPT_HTTPHEADER, headers_);
+    ::curl_easy_setopt(easy, CURLOPT_HTTPHEADER, each.headers.get());
+    ::curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, each.failure.data());
+    secure(easy, settings_.access);
     ::curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE, static_cast<long>(each.body.size()));
     ::curl_easy_setopt(easy, CURLOPT_POSTFIELDS, each.body.c_str());
     ::curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>(settings_.attempt_timeout.count()));
     ::curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, static_cast<long>(limit.count()));
-    ::curl_easy_setopt(easy, CURLOPT_FAILONERROR, each.takes_refusals ? 0L : 1L);
     ::curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, &worker::receive);
     ::curl_easy_setopt(easy, CURLOPT_WRITEDATA, &each);
     ::curl_multi_add_handle(multi_, easy);
@@ -239,8 +323,15 @@ private:
     ::curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
     ::curl_easy_getinfo(easy, CURLINFO_PRETRANSFER_TIME_T, &sent_after);
     detach(*at);
-    if (!at->is_stream()) {
-      const bool answers = result == CURLE_OK && (at->takes_refusals ? status < 500 : true);
+    if (status != 200 && !at->asks_for_token() && etcd::is_denial(at->answer))
+      at->denial = at->answer;
+    const bool answers = result == CURLE_OK && status < (at->takes_refusals ? 500 : 400);
+    if (!at->denial.empty())
+      on_denial(*at);
+    else if (!answers && !at->overflowed && !(at->is_stream() && status == 200))
+      warn(at->endpoint,
+           result == CURLE_OK ? "HTTP status " + std::to_string(status) + ": " + at->answer : at->failure.data());
+    if (!at->is_stream() && at->denial.empty()) {
       const bool overflows = at->takes_refusals && at->overflowed;
       if ((answers && at->done({status, std::move(at->answer), at->may_have_happened})) ||
           (overflows && at->done({too_large, {}, true})))
@@ -288,8 +379,12 @@ private:
 
   const etcd_settings settings_;
   CURLM* multi_ = nullptr;
-  curl_slist* headers_ = nullptr;
-  std::list<transfer> transfers_; ///< of the thread alone
+  /// From here to the mutex, of the thread alone. Null while a token is wanted.
+  header_list headers_;
+  bool is_asking_for_token_ = false;
+  clock::time_point token_answered_{};
+  std::vector<clock::time_point> next_warning_{settings_.endpoints.size()};
+  std::list<transfer> transfers_;
   std::size_t preferred_ = 0;
   std::mutex mutex_; ///< of what follows
   std::list<transfer> arrived_;

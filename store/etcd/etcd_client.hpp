@@ -1,6 +1,7 @@
 #pragma once
 // Calls of etcd's v3 JSON gateway: POST of a JSON text to one of several endpoints, tried in turn until one gives an
-// answer its caller accepts, or the time is over. Bounded: time, size of answers, connections.
+// answer its caller accepts, or the time is over. Bounded: time, size of answers, connections. Why an
+// endpoint fails is logged.
 //
 // A call may reach etcd more than once (an attempt that timed out may still happen), so calls must be safe to repeat.
 // Threading: any thread calls; one thread of its own does the work and runs all callbacks, which must not block.
@@ -16,6 +17,14 @@
 
 namespace glocal::store {
 
+/// What an etcd that is not open to all wants; each may be empty. Names as etcdctl has them.
+struct etcd_access {
+  /// PEM files, read for each connection: the authority in place of the system's, and what the client shows.
+  std::string cacert, cert, key;
+  /// The client gets a token by them, and another whenever etcd takes that no more.
+  std::string user, password;
+};
+
 struct etcd_settings {
   /// As `http://10.0.0.1:2379`; at least one.
   std::vector<std::string> endpoints;
@@ -26,6 +35,7 @@ struct etcd_settings {
   /// A stream is opened again after so long, at the next endpoint: one that hangs is not noticed otherwise.
   std::chrono::milliseconds stream_time{10'000};
   std::size_t max_answer_bytes = std::size_t{8} << 20;
+  etcd_access access{};
 };
 
 class etcd_client {

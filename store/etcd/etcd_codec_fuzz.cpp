@@ -1,5 +1,6 @@
 // Hostile answers of an etcd: nothing may crash, and what is accepted is a view that encodes to itself.
 
+#include "store/etcd/auth_codec.hpp"
 #include "store/etcd/etcd_codec.hpp"
 #include "store/etcd/row_codec.hpp"
 
@@ -11,6 +12,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string_view in{reinterpret_cast<const char*>(data), size};
   if (const auto view = etcd::decode_view(in))
     if (etcd::decode_view(etcd::encode_view(*view, "w")) != view)
+      std::abort();
+  for (const auto& text : {std::string{in}, R"({"token":")" + std::string{in} + R"("})"})
+    if (etcd::token_of(text).value_or("").find_first_of("\r\n") != std::string::npos)
       std::abort();
   static const etcd::row_space space{"lab"};
   static const batch operations{put_op{table::paths, "p", "v"}, erase_op{table::paths, "q", 3}};

@@ -118,6 +118,8 @@ def check_api(report):
     refused, shown = remote(), remote("-H", f"Authorization: Bearer {TOKEN}")
     report.check(refused[2] == "401" and "error" in refused[0], "dc2's wants a token from other machines", f"{refused[2]} {refused[0]}")
     report.check(shown[2] == "200" and "glocal_transport_peer_encrypted" in shown[0], "and answers who shows it", f"{len(shown[0])} bytes")
+    expiry = re.search(r"^glocal_node_certificate_expiry_timestamp_seconds\S* (\d+)$", shown[0], re.M)
+    report.check(expiry and int(expiry[1]) > time.time(), "its metrics say when its certificate expires", expiry and expiry[1])
     plain = remote("-H", f"Authorization: Bearer {TOKEN}", scheme="http")
     report.check(plain[2] == "400" and "https://" in plain[0], "but only with TLS", f"{plain[2]} {plain[0]}")
 
