@@ -1,6 +1,7 @@
 // status, chain, flow: what the nodes of a running cluster say, gathered and rendered. A field a node does not send is
 // shown as '-'; a node that does not answer makes the answer partial.
 
+#include "base/escape.hpp"
 #include "tools/glocal_answers.hpp"
 #include "tools/glocal_clusters.hpp"
 #include "tools/glocal_table.hpp"
@@ -81,7 +82,7 @@ void print_status(const node::cluster_state& state, const std::vector<answer>& a
   table edges{{"EDGE", "FLOWS", "PACKET-INS", "EXACT HITS", "HELD", "SET-UP p50/p99 us", "DROPS"}};
   table instances{{"INSTANCE", "CLASS", "EDGE", "HEALTHY", "FLOWS", "PACKETS"}};
   table stores{{"STORE", "SLOTS", "COPIES", "KEYS", "WATCHERS", "REGISTER", "OPERATIONS"}};
-  table manos{{"MANO", "STATE", "SERVICES", "INSTANCES"}};
+  table manos{{"MANO", "STATE", "SERVICES", "INSTANCES"}}, problems{{"INSTANCE", "PROBLEM"}};
   table map_servers{{"LISP", "MAPPINGS", "SUBSCRIPTIONS", "MAP-REQUESTS", "MAP-REGISTERS"}};
   for (const auto& one : answers) {
     const auto& body = one.body;
@@ -113,6 +114,12 @@ void print_status(const node::cluster_state& state, const std::vector<answer>& a
                   sum_with_parts(at(store, {"operations"}))});
     if (const auto& mano = at(body, {"mano"}); mano.is_object())
       manos.add({one.node, cell(at(mano, {"state"})), cell(at(mano, {"services"})), cell(at(mano, {"instances"}))});
+    if (const auto& held_up = at(body, {"mano", "problems"}); held_up.is_object())
+      for (const auto& [instance, why] : held_up.items()) {
+        std::string line; // it may be all that a function's command has printed
+        append_escaped(line, cell(why), escape_quotes::no);
+        problems.add({instance, line});
+      }
     if (const auto& lisp = at(body, {"lisp"}); lisp.is_object())
       map_servers.add({one.node, cell(at(lisp, {"mappings"})), cell(at(lisp, {"subscriptions"})),
                        cell(at(lisp, {"map_requests"})), cell(at(lisp, {"map_registers"}))});
@@ -122,6 +129,7 @@ void print_status(const node::cluster_state& state, const std::vector<answer>& a
   print_section(instances.text());
   print_section(stores.text());
   print_section(manos.text());
+  print_section(problems.text());
   print_section(map_servers.text());
 }
 

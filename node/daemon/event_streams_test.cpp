@@ -153,6 +153,7 @@ TEST_CASE("streams take no thread from requests, and end with the API") {
   std::atomic<int> greeted{0};
   std::vector<std::thread> clients;
   constexpr int many = 100; // more than there are threads
+  clients.reserve(many);
   for (int i = 0; i < many; ++i)
     clients.emplace_back([&] {
       const auto stream = [&] {

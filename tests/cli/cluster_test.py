@@ -206,10 +206,12 @@ except TimeoutError: print("nothing")
         (self.stub_dir / "dc1.json").write_text(json.dumps({"/api/v1/status": status}))
         store = {"slots": 86, "copies": 1, "keys": 12, "watchers": 3, "operations": {"get": 5, "put": 6},
                  "register": {"what": "embedded at store1", "answers": False}}
-        (self.stub_dir / "store1.json").write_text(json.dumps({"/api/v1/status": {"store": store, "mano": {"state": "active", "services": 1, "instances": 4}}}))
+        mano = {"state": "active", "services": 1, "instances": 4, "problems": {"fw-2": "starting: nft: no such table\n^^^"}}
+        (self.stub_dir / "store1.json").write_text(json.dumps({"/api/v1/status": {"store": store, "mano": mano}}))
         self.up()
         shown = self.glocal("status").stdout
-        for part in ("1 min 15 s", "1/2", "99.0 %", "250.0/900.2", "2 (no_route 2)", "fw-1      firewall  dc1", "11 (get 5, put 6)", "embedded at store1 (no answer)", "store1  active"):
+        for part in ("1 min 15 s", "1/2", "99.0 %", "250.0/900.2", "2 (no_route 2)", "fw-1      firewall  dc1", "11 (get 5, put 6)", "embedded at store1 (no answer)", "store1  active",
+                     "fw-2      starting: nft: no such table\\n^^^"):
             self.assertIn(part, shown)
         victim = next(pid for pid, line in self.processes() if "--node dc2" in line)
         os.kill(victim, signal.SIGKILL)
