@@ -57,6 +57,7 @@ void secure(CURL* easy, const etcd_access& access) {
   if (!access.cacert.empty()) {
     ::curl_easy_setopt(easy, CURLOPT_CAINFO, access.cacert.c_str());
     ::curl_easy_setopt(easy, CURLOPT_CAPATH, static_cast<const char*>(nullptr));
+    ::curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L); // else a new authority would count after a day
   }
   if (!access.cert.empty()) {
     ::curl_easy_setopt(easy, CURLOPT_SSLCERT, access.cert.c_str());

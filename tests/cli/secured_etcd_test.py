@@ -108,6 +108,12 @@ class SecuredEtcd(unittest.TestCase):
             node.wait()
             self.assertNotIn("quotes", (self.root / "s1.log").read_text())
 
+    def test_a_new_authority_counts_without_a_restart(self):
+        self.start_node("backend", "cacert: ca.crt", "cacert: other.crt")
+        self.eventually("etcd is not believed", lambda: "certificate" in (self.root / "s1.log").read_text())
+        (self.root / "other.crt").write_text((self.root / "ca.crt").read_text())
+        self.put("v")
+
     def test_a_node_does_not_start_without_its_files(self):
         (self.root / "password").chmod(0o644)
         self.assertEqual(self.start_node("register").wait(60), 4)
