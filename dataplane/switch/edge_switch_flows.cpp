@@ -262,9 +262,9 @@ void edge_switch::install_by_eid(arrival& in, bool whatever_follows) noexcept {
   }
   // The initiator's edge lets it pass now. Replies to its own address would go into a function that rewrites, and end
   // there. On other paths they still arrive, and a packet that is merely late must not get them past their chain.
+  // Also of a flow that began here: its initiator has roamed away.
   if (index != none && flows_[index].what == flow::kind::on_path && in.where.is_plain_overlay() &&
-      !flows_.about(index).owner && flows_.about(index).forward == tuple &&
-      rewrites_here(paths_[flows_[index].path_slot].program)) [[unlikely]] {
+      flows_.about(index).forward == tuple && rewrites_here(paths_[flows_[index].path_slot].program)) [[unlikely]] {
     end_flow(index, removal::commanded);
     index = none;
   }

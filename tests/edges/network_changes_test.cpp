@@ -155,6 +155,20 @@ TEST_CASE("no flow of a service passes while a new store waits for its first MAN
   it.check_all_are_answered();
 }
 
+TEST_CASE("a client that roams away from its server and their NAT while its service is gone is answered") {
+  changing_network it{{{"vnf_classes:", "vnf_classes:\n  - {name: nat, setup: ['true'], rewrites: true}"},
+                       {"instances:", "instances:\n  - {name: nat-1, class: nat, node: a}"},
+                       {"chain: [ids, fw]", "chain: [nat]"}}};
+  const five_tuple tuple{parse_ip("10.1.0.7").value(), parse_ip("10.3.0.7").value(), 2000, 80, ip_protocol::tcp};
+  it.users.connections = {
+      {.client = it.at_home, .server = it.in_second_subnet, .tuple = tuple, .service = "web", .may_pass = true}};
+  it.check_all_are_answered();
+  REQUIRE(it.cluster.execute(store::erase_op{store::table::catalogue, model::keys::service("web")}));
+  it.pass(2s);
+  it.users.hosts[it.at_home].edge = "b";
+  it.check_all_are_answered();
+}
+
 TEST_CASE("an edge gets another attachment and loses it again, and connections that are silent meanwhile go on") {
   changing_network it;
   const file_edits more{{"attachments: [", "attachments: [{name: more, interface: eth2, gateway: 10.9.0.1/24}, "}};
