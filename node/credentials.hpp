@@ -41,6 +41,7 @@ inline constexpr std::chrono::days renewal_notice{30};
 /// What is wrong with the files that `node` needs on this machine: certificates, where nodes speak TLS, its API's
 /// token, and what etcd wants of it. REQUIRES: `node` is one of `config`.
 [[nodiscard]] std::vector<file_problem> problems_of_files(const cluster_config& config, const std::string& node);
+/// Whether those that are named can be read, and secrets by nobody else. What is in them, etcd judges.
 [[nodiscard]] std::vector<file_problem> problems_of_files(const etcd_access_config& etcd);
 /// When the certificate of `node` expires, and whether that is soon: for people. Empty when it can't be loaded.
 [[nodiscard]] std::string certificate_expiry(const cluster_config& config, const std::string& node);

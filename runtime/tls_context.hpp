@@ -1,6 +1,6 @@
 #pragma once
 // What a node proves itself with, and whom it believes: its certificate, its key and its cluster's authority, ready for
-// TLS 1.3 with authentication of both sides. Shared by all sessions of a node.
+// TLS 1.3 with authentication of both sides. Shared by all sessions of a node. A command has the authority only.
 //
 // Immutable after construction, so thread-safe. Nothing of a key is ever printed.
 
