@@ -474,17 +474,14 @@ TEST_CASE("what came while the edge was down is counted when it is back, by whic
   shell("ip link del edge6");
 }
 
-TEST_CASE("what another number of lcores has left is not believed when that number comes back") {
-  for (const std::size_t count : {2U, 1U, 2U, 3U, 1U})
-    CHECK(start_lcore(count, "/run/some.flows")->cold() == cold_start::new_file);
-}
-
 TEST_CASE("after a restart each flow is with the lcore that gets its packets, and EIDs are known") {
+  const auto [before, after] = GENERATE(table<std::size_t, std::size_t>({{2, 2}, {1, 2}, {2, 3}, {2, 1}}));
+  const auto file = "/run/" + std::to_string(before) + "to" + std::to_string(after) + ".flows";
   constexpr std::uint32_t flows = 64;
   const auto tuple = [](std::uint32_t number) {
     return five_tuple{ip_address::v4(0x0a01'0000 + number), ip_address::v4(0x0a02'0001), 1, 2, ip_protocol::udp};
   };
-  auto edge = start_lcore(2, "/run/two.flows");
+  auto edge = start_lcore(before, file);
   CHECK_FALSE(edge->has_mappings());
   submit_eventually(*edge, set_known_rlocs{eid_table::make({}).value()});
   submit_eventually(*edge, set_mappings{eid_table::make({}).value()});
@@ -495,7 +492,7 @@ TEST_CASE("after a restart each flow is with the lcore that gets its packets, an
       *edge, [](const counters& all) -> auto& { return all.flows_installed; }, flows);
   edge.reset();
 
-  edge = start_lcore(2, "/run/two.flows");
+  edge = start_lcore(after, file);
   CHECK(edge->has_mappings());
   for (std::uint32_t i = 0; i < flows; ++i)
     submit_eventually(*edge, remove_flow{0, tuple(i)});
@@ -503,6 +500,10 @@ TEST_CASE("after a restart each flow is with the lcore that gets its packets, an
       *edge,
       [](const counters& all) -> auto& { return all.flows_removed[static_cast<std::size_t>(removal::commanded)]; },
       flows);
+  edge.reset();
+
+  // What the first life has left is not believed a second time.
+  CHECK(start_lcore(before, file)->statistics().flows_restored.value() == 0);
 }
 
 TEST_CASE("overlay packets have their checksum, from the device or from the switch") {

@@ -4,13 +4,13 @@
 #include "base/log.hpp"
 #include "dataplane/dpdk/lcore_loop.hpp"
 #include "dataplane/dpdk/port.hpp"
+#include "dataplane/switch/lcore_share.hpp"
 
 #include <rte_mempool.h>
 
 #include <algorithm>
 #include <array>
 #include <bitset>
-#include <cstdio>
 #include <cstring>
 #include <optional>
 #include <random>
@@ -20,10 +20,6 @@ namespace {
 
 /// Two bursts.
 constexpr unsigned cached_buffers = 64;
-
-std::uint32_t share(std::uint32_t rate, std::size_t lcores) noexcept {
-  return rate == 0 ? 0 : std::max(1u, rate / static_cast<std::uint32_t>(lcores));
-}
 
 /// Each lcore finds its flows in a file of its own, so the next process has to spread packets as this one does.
 std::uint64_t spread_seed(const std::string& flow_file) {
@@ -36,28 +32,7 @@ std::uint64_t spread_seed(const std::string& flow_file) {
   return kept ? load_native<std::uint64_t>(kept->data()) : seed;
 }
 
-/// They would take memory for good, and be believed when that number of lcores comes back.
-void remove_files_of_others(const switch_config& whole, std::size_t lcores) {
-  for (std::size_t other = 1; other <= max_lcores; ++other)
-    for (std::size_t i = 0; i < other && other != lcores; ++i)
-      (void)std::remove(share_of(whole, i, other).file.path.c_str());
-}
-
 } // namespace
-
-switch_config share_of(const switch_config& whole, std::size_t lcore, std::size_t lcores) {
-  auto out = whole;
-  if (lcores == 1)
-    return out;
-  // Addresses do not spread quite evenly: an eighth more.
-  out.flows = whole.flows / lcores + whole.flows / lcores / 8 + 1;
-  out.packet_ins_per_port = share(whole.packet_ins_per_port, lcores);
-  out.packet_ins_per_tenant = share(whole.packet_ins_per_tenant, lcores);
-  out.icmp_errors_per_port = share(whole.icmp_errors_per_port, lcores);
-  if (!whole.file.path.empty())
-    out.file.path += "." + std::to_string(lcore) + "of" + std::to_string(lcores);
-  return out;
-}
 
 /// The agent's half of port changes: the devices, by port, and the ports that lcores have yet to let go of.
 class lcores::ports {
@@ -171,21 +146,19 @@ expected<std::unique_ptr<lcores>, lcore_error> lcores::start(eal&, const lcore_c
   if (made->buffers_ == nullptr)
     return unexpected{lcore_error::no_buffers};
   const auto& file = config.tables.file.path;
-  if (!file.empty())
-    remove_files_of_others(config.tables, count);
-  const auto seed = count > 1 ? spread_seed(file) : 0;
-  const lcore_spread spread{count, seed};
+  const lcore_spread spread{count, spread_seed(file)};
+  const auto left_out = carry_flows_over(config.tables, spread);
   // Channels and stage are made before the loops, and wake them only once these run.
   const auto wake = [raw = made.get()](std::size_t lcore) { raw->loops_[lcore]->wake(); };
   std::vector<std::unique_ptr<lcore_channel>> channels;
   for (std::size_t i = 0; i < count; ++i)
     channels.push_back(std::make_unique<lcore_channel>(config.rings, wake_agent, [wake, i] { wake(i); }));
+  channels.front()->mutable_counters().flows_forgotten.add(left_out);
   made->border_ = std::make_unique<lcore_group>(spread, std::move(channels));
   made->stage_ = std::make_unique<rss_stage>(spread, wake);
   for (std::size_t i = 0; i < count; ++i) {
     auto own = config;
-    own.tables = share_of(config.tables, i, count);
-    own.tables.file.fingerprint += seed;
+    own.tables = share_of(config.tables, i, spread);
     if (i > 0)
       own.name = config.name.substr(0, 12) + "-" + std::to_string(i);
     made->loops_.push_back(

@@ -65,9 +65,6 @@ struct lcore_activity {
   counter rounds, blocks;
 };
 
-/// The tables of one of `lcores`: its share of flows and rates, and a flow file of its own.
-[[nodiscard]] switch_config share_of(const switch_config& whole, std::size_t lcore, std::size_t lcores);
-
 class lcores final : public southbound {
 public:
   /// Starts the threads. @param environment outlives them. @param wake_agent as of lcore_channel.

@@ -9,6 +9,8 @@
 #include <atomic>
 #include <cstdio>
 #include <cstring>
+#include <filesystem>
+#include <fstream>
 #include <new>
 
 namespace glocal::dataplane {
@@ -75,6 +77,7 @@ struct flow_file::header {
   std::uint64_t high_water = 0;
 
   [[nodiscard]] std::uint64_t sum() const noexcept { return hash_bytes(this, offsetof(header, checksum)); }
+  [[nodiscard]] bool is_of_this_format() const noexcept;
 };
 
 struct flow_file::flow_record {
@@ -108,6 +111,22 @@ struct flow_file::path_record {
   content body;
 };
 
+bool flow_file::header::is_of_this_format() const noexcept {
+  return magic == dataplane::magic && checksum == sum() && version == format_version &&
+         flow_bytes == sizeof(flow_record);
+}
+
+/// Where the parts behind header and counts begin.
+struct flow_file::layout {
+  std::size_t flow_records_at, path_records_at, bytes;
+
+  layout(std::size_t flows, std::size_t paths) noexcept
+      : flow_records_at{round_up(header_bytes + flows * sizeof(flow))},
+        path_records_at{round_up(flow_records_at + flows * sizeof(flow_record))}, bytes{round_up(
+                                                                                      path_records_at +
+                                                                                      paths * sizeof(path_record))} {}
+};
+
 std::string_view to_string(cold_start why) noexcept {
   switch (why) {
   case cold_start::no: return "warm";
@@ -123,13 +142,24 @@ std::string_view to_string(cold_start why) noexcept {
   return "unknown";
 }
 
+std::optional<flow_file::sizes> flow_file::sizes_of(const std::string& path) {
+  std::error_code failed;
+  const auto bytes = std::filesystem::file_size(path, failed);
+  header found;
+  if (failed || !std::ifstream{path, std::ios::binary}.read(reinterpret_cast<char*>(&found), sizeof found) ||
+      !found.is_of_this_format() || found.flows >= none || found.paths >= none ||
+      layout{found.flows, found.paths}.bytes != bytes)
+    return {};
+  return sizes{found.flows, found.paths};
+}
+
 flow_file::flow_file(const flow_file_config& config, std::size_t flows, std::size_t paths)
     : first_arm_{config.first_arm} {
   static_assert(sizeof(flow_record) == 96 && sizeof(path_record) == 400 && offsetof(header, checksum) == 80);
-  const auto live_at = header_bytes;
-  flow_records_at_ = round_up(live_at + flows * sizeof(flow));
-  path_records_at_ = round_up(flow_records_at_ + flows * sizeof(flow_record));
-  auto bytes = round_up(path_records_at_ + paths * sizeof(path_record));
+  const layout parts{flows, paths};
+  flow_records_at_ = parts.flow_records_at;
+  path_records_at_ = parts.path_records_at;
+  auto bytes = parts.bytes;
   header wanted;
   wanted.magic = magic;
   wanted.version = format_version;
@@ -147,7 +177,7 @@ flow_file::flow_file(const flow_file_config& config, std::size_t flows, std::siz
       throw std::bad_alloc{};
     memory_ = std::move(*memory);
   }
-  live_ = {std::launder(reinterpret_cast<flow*>(memory_.data() + live_at)), flows};
+  live_ = {std::launder(reinterpret_cast<flow*>(memory_.data() + header_bytes)), flows};
 }
 
 bool flow_file::open(const flow_file_config& config, std::size_t bytes, const header& wanted) {
@@ -162,8 +192,7 @@ bool flow_file::open(const flow_file_config& config, std::size_t bytes, const he
   const auto& found = head();
   if (memory_.is_new())
     cold_ = cold_start::new_file;
-  else if (found.magic != magic || found.checksum != found.sum() || found.version != wanted.version ||
-           found.flow_bytes != wanted.flow_bytes || found.flows != wanted.flows || found.paths != wanted.paths)
+  else if (!found.is_of_this_format() || found.flows != wanted.flows || found.paths != wanted.paths)
     cold_ = cold_start::other_layout;
   else if (found.boot != wanted.boot)
     cold_ = cold_start::other_boot;

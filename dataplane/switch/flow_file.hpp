@@ -6,6 +6,7 @@
 // between any two instructions leaves records that are whole or unsealed, and only sealed ones are read. The file is
 // input like any other: every value is checked before it is used, and what does not fit is left out and counted.
 // Invariant: a file is read only by the fingerprint, boot and layout that wrote it; otherwise it is made anew.
+// Other sizes: lcore_share.hpp.
 // Threading: one thread.
 
 #include "dataplane/exact_match/mapped_file.hpp"
@@ -55,6 +56,12 @@ public:
     path_program program;
     std::uint16_t account = 0;
   };
+  struct sizes {
+    std::size_t flows = 0, paths = 0;
+  };
+
+  /// What the file at `path` was made for. Nothing when there is none of this format, or not all of it.
+  [[nodiscard]] static std::optional<sizes> sizes_of(const std::string& path);
 
   /// Memory for `flows` and `paths`. A file that can't be had is no reason not to start: cold() says so.
   /// @throws std::bad_alloc when not even anonymous memory is there.
@@ -78,6 +85,7 @@ public:
 
 private:
   struct header;
+  struct layout;
   struct flow_record;
   struct path_record;
 

@@ -4,6 +4,7 @@
 #include "dataplane/switch/flow_table.hpp"
 
 #include "base/hash.hpp"
+#include "dataplane/switch/lcore_share.hpp"
 
 #include <cstdlib>
 #include <cstring>
@@ -20,7 +21,7 @@ namespace {
 
 constexpr std::size_t flows = 4, paths = 2;
 constexpr std::size_t flow_records_at = 8192, path_records_at = 12288;
-constexpr std::size_t flow_body_bytes = 88, path_body_bytes = 360;
+constexpr std::size_t flow_body_bytes = 88, path_body_bytes = 396;
 
 const flow_file_config& config() {
   static const flow_file_config out{
@@ -48,13 +49,18 @@ const std::vector<char>& good_file() {
   return out;
 }
 
-void use(const std::vector<char>& bytes) {
+/// @param is_resized whether the switch has less room than the file's, and so its flows are carried over first.
+void use(const std::vector<char>& bytes, bool is_resized) {
   std::ofstream{config().path, std::ios::binary | std::ios::trunc}.write(bytes.data(),
                                                                          static_cast<std::streamsize>(bytes.size()));
-  flow_file file{config(), flows, paths};
   switch_config sizes;
-  sizes.flows = flows;
+  sizes.flows = is_resized ? 1 : flows;
+  sizes.paths = paths;
   sizes.hash_key = 1;
+  sizes.file = config();
+  if (carry_flows_over(sizes, {1, 0}) > flows)
+    std::abort();
+  flow_file file{config(), sizes.flows, paths};
   auto counted = std::make_unique<counters>();
   flow_table table{sizes, *counted, file};
   for (std::uint32_t i = 0; i < paths && file.cold() == cold_start::no; ++i)
@@ -91,13 +97,13 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const auto sum = hash_bytes(bytes.data(), 80);
     std::memcpy(&bytes[80], &sum, sizeof sum);
   }
-  use(bytes);
+  use(bytes, size > 0 && (data[0] & 2) != 0);
   std::filesystem::remove(config().path);
   return 0;
 }
 
 extern "C" std::size_t glocal_fuzz_seed_input(std::size_t index, std::uint8_t* out, std::size_t capacity) {
-  if (index > 1 || capacity < 4)
+  if (index > 3 || capacity < 4)
     return 0;
   const std::array<std::uint8_t, 4> seed{static_cast<std::uint8_t>(index), 0x20, 0x2c, 4};
   std::memcpy(out, seed.data(), seed.size());

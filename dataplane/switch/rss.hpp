@@ -29,6 +29,7 @@ public:
   lcore_spread(std::size_t lcores, std::uint64_t seed) noexcept : lcores_{lcores}, seed_{seed} {}
 
   [[nodiscard]] std::size_t lcores() const noexcept { return lcores_; }
+  [[nodiscard]] std::uint64_t seed() const noexcept { return seed_; }
   [[nodiscard]] std::size_t owner_of(const ip_address& one, const ip_address& other) const noexcept;
 
   /// Answers to ARP and ND concern all lcores, as each has its own neighbours.

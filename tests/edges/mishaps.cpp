@@ -144,6 +144,19 @@ void story::attach_or_detach() {
   cluster.reload(edge, std::move(file));
 }
 
+/// Never to less room than the cluster began with, so this excuses nothing.
+void story::resize_edge() {
+  const auto& edge = any(dice_, all_edges);
+  auto file = *cluster.machines.at(edge).file;
+  auto& lcores = std::ranges::find(file.nodes, edge, &node::node_config::name)->lcores;
+  lcores = any<unsigned>(dice_, {1, 2, 3});
+  file.flow.capacity = cluster.config.flow.capacity * any<unsigned>(dice_, {1, 2, 3});
+  file.flow.paths = cluster.config.flow.paths * any<unsigned>(dice_, {1, 2});
+  tell("{} starts again with {} lcores, and room for {} flows and {} paths", edge, lcores, file.flow.capacity,
+       file.flow.paths);
+  cluster.reload(edge, std::move(file));
+}
+
 /// Only its own file says so. Until the store does, nobody reaches it.
 void story::renumber_edge() {
   const auto& edge = any(dice_, all_edges);

@@ -8,6 +8,7 @@
 #include "actors/store/store_node.hpp"
 #include "base/hash.hpp"
 #include "dataplane/switch/lcore_group.hpp"
+#include "dataplane/switch/lcore_share.hpp"
 #include "node/edge_actors.hpp"
 #include "node/mano_node.hpp"
 
@@ -102,13 +103,13 @@ expected<void, std::string> lasting_functions::stop(const std::string& instance)
 // --- Nodes -----------------------------------------------------------------------------------------------------------
 
 struct simulated_cluster::fast_path final : node::replayed_border {
-  fast_path(machine& of, dataplane::switch_config tables, dataplane::lcore_channel::sizes rings, std::uint64_t now_ns)
+  fast_path(machine& of, const dataplane::switch_config& tables, dataplane::lcore_channel::sizes rings,
+            std::uint64_t now_ns)
       : node::replayed_border{group}, functions{*of.functions}, eids{of.eids}, spread{of.config->lcores, 1},
         group{spread, channels(rings)} {
-    for (const auto file = tables.file.path; lcores.size() < spread.lcores();) {
-      tables.file.path = file + "/" + std::to_string(lcores.size());
-      lcores.push_back(std::make_unique<dataplane::edge_switch>(tables, group.channel(lcores.size()), now_ns));
-    }
+    (void)carry_flows_over(tables, spread);
+    for (std::size_t i = 0; i < spread.lcores(); ++i)
+      lcores.push_back(std::make_unique<dataplane::edge_switch>(share_of(tables, i, spread), group.channel(i), now_ns));
     if (lcores.front()->cold() != dataplane::cold_start::no || !eids.rlocs || !eids.routes) {
       eids = {};
       return;
@@ -205,8 +206,8 @@ void simulated_cluster::start(const std::string& name) {
     auto tables = node::switch_tables_of(*it.file);
     tables.awaits_rules = true;
     tables.hash_key = 1;
-    tables.file = node::flow_file_of(*it.file, ports, directory_ / (name + ".flows"));
-    std::filesystem::create_directory(tables.file.path);
+    tables.file = node::flow_file_of(*it.file, ports, directory_ / (name + ".flows") / "file");
+    std::filesystem::create_directory(directory_ / (name + ".flows"));
     it.edge = std::make_shared<fast_path>(it, tables, tuned_.rings, now_ns());
     it.functions->have_survived = true;
   }

@@ -35,7 +35,7 @@ story::story(std::uint64_t seed) : dice_{seed}, cluster{draw_cluster(dice_), dra
                             &story::hold_driver,    &story::cut_link,       &story::wipe_store,
                             &story::unplug_one_way, &story::break_driver,   &story::drain_function,
                             &story::remove_service, &story::reboot_edge,    &story::attach_or_detach,
-                            &story::renumber_edge})
+                            &story::renumber_edge,  &story::resize_edge})
     if (dice_.chance(share))
       mishaps_.push_back(mishap);
   pass(8s);

@@ -59,6 +59,7 @@ private:
   void be_late();
   void restart_edge();
   void attach_or_detach();
+  void resize_edge();
   void renumber_edge();
   void stop_edge();
   void reboot_edge();

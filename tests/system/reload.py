@@ -1,5 +1,5 @@
-"""The cluster file changes, and nodes read it at SIGUSR2: an attachment goes and comes, an edge gets another RLOC, and one is known to no other
-node's file. One connection through stateful firewalls outlives all of it."""
+"""The cluster file changes, and nodes read it at SIGUSR2: an attachment goes and comes, an edge gets other lcores and tables, one another RLOC, and one
+is known to no other node's file. One connection through stateful firewalls outlives all of it."""
 
 import json
 import pathlib
@@ -28,11 +28,12 @@ FIRST = edited(CONFIG.read_text(), [
 ])
 
 
-def reload(name):
+def reload(name, until_ready=True):
     log = pathlib.Path(run_directory(), CLUSTER, f"{name}.log")
     starts = log.read_text().count(f"node {name} is up")
     in_host(name, "kill", "-USR2", status_by_node()[name]["pid"])
-    eventually(lambda: log.read_text().count(f"node {name} is up") > starts and status_by_node()[name].get("ready"), f"{name} has read the file", 60)
+    eventually(lambda: log.read_text().count(f"node {name} is up") > starts and (not until_ready or status_by_node()[name].get("ready")),
+               f"{name} has read the file", 60)
 
 
 def is_served(host):
@@ -61,6 +62,12 @@ def run(report, directory):
     reload(DECIDER)
     report.check(status_by_node()[DECIDER]["edge"]["flows_restored"] > 0, "so does one that gets an attachment", DECIDER)
     report.check(eventually(lambda: is_served("guest"), "the guest is served", 60), "whose hosts are served", "guest")
+
+    larger = edited(FIRST, [("capacity: 65536", "capacity: 100000"), (f"  - name: {DECIDER}\n", f"  - name: {DECIDER}\n    lcores: 2\n")])
+    for text, change in ((larger, "more room and a second lcore"), (FIRST, "less of both")):
+        file.write_text(text)
+        reload(DECIDER)
+        report.check(status_by_node()[DECIDER]["edge"]["flows_restored"] > 0, f"an edge keeps its flows with {change}", DECIDER)
 
     renumbered = edited(FIRST, [("172.16.2.2/29", "172.16.2.3/29")])
     file.write_text(renumbered)
