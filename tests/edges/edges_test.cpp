@@ -1,4 +1,5 @@
 #include "actors/edge/messages.hpp"
+#include "actors/edge/scaler.hpp"
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
 #include "base/log.hpp"
@@ -145,6 +146,20 @@ void check_instances(simulated_cluster& cluster) {
   REQUIRE(offered == serving);
 }
 
+/// One instance at a time, from when the last flow has ended: none that was made for the load is left.
+void check_scales_in(story& it) {
+  for (const auto& vnf_class : it.cluster.config.vnf_classes) {
+    if (!vnf_class.scale)
+      continue;
+    constexpr auto time_to_end = 10s;
+    it.pass((vnf_class.scale->max - vnf_class.scale->min) * (actors::scaling_pace{}.in_after + time_to_end));
+    auto serving = rows_of<model::vnf_instance>(it.cluster, store::table::instances);
+    std::erase_if(serving, [&](const auto& row) { return row.vnf_class != vnf_class.name || !row.takes_flows(); });
+    INFO(vnf_class.name << " has " << serving.size() << " instances");
+    REQUIRE((serving.size() <= vnf_class.scale->min || std::ranges::none_of(serving, &model::vnf_instance::is_scaled)));
+  }
+}
+
 /// No row leads to where an edge was, or to an attachment that it had.
 void check_places(simulated_cluster& cluster) {
   const auto rloc_of = [&](const std::string& edge) {
@@ -211,6 +226,7 @@ TEST_CASE("whatever befalls the edges, flows keep to their chains, go on afterwa
   it.pass(it.cluster.config.flow.established_timeout + 2 * it.cluster.config.flow.idle_timeout);
   REQUIRE_THAT(it.users.wrongs, Catch::Equals(std::vector<std::string>{}));
   check_nothing_is_left(it.cluster);
+  check_scales_in(it);
   check_instances(it.cluster);
   check_places(it.cluster);
   check_actors(it.cluster);
