@@ -21,7 +21,8 @@ glocal_fuzzer(segment_log_fuzz SOURCES segment_log_fuzz.cpp LINKS glocal_store)
 
 # What is in etcd: the configuration register, or the whole state. <curl/…> stays in etcd_client.cpp, JSON in *codec.cpp.
 glocal_library(glocal_store_etcd
-  SOURCES etcd/auth_codec.cpp etcd/etcd_client.cpp etcd/etcd_codec.cpp etcd/etcd_register.cpp etcd/etcd_store.cpp etcd/etcd_store_watches.cpp etcd/row_codec.cpp
+  SOURCES etcd/auth_codec.cpp etcd/etcd_client.cpp etcd/etcd_codec.cpp etcd/etcd_register.cpp etcd/etcd_store.cpp
+          etcd/etcd_store_identity.cpp etcd/etcd_store_watches.cpp etcd/row_codec.cpp
   LINKS glocal_store CURL::libcurl nlohmann_json::nlohmann_json Threads::Threads)
 glocal_test(store_etcd_test
   SOURCES etcd/auth_codec_test.cpp etcd/etcd_client_test.cpp etcd/etcd_codec_test.cpp etcd/row_codec_test.cpp

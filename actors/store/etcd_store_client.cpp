@@ -24,12 +24,20 @@ store::etcd_store::executor run_in(caf::event_based_actor& owner) {
   };
 }
 
+store::etcd_store_settings ending_with_store(caf::event_based_actor& owner, store::etcd_store_settings settings) {
+  settings.on_new_store = [&owner] {
+    owner.quit(caf::make_error(caf::sec::runtime_error, "etcd has begun again, empty or from a snapshot"));
+  };
+  return settings;
+}
+
 } // namespace
 
 etcd_store_client::etcd_store_client(caf::actor_config& config, std::shared_ptr<store::etcd_client> etcd,
                                      store::etcd_store_settings settings)
     : runtime::observed_actor{config, "store client", std::string{store_client_name}},
-      store_{std::make_unique<store::etcd_store>(std::move(etcd), std::move(settings), run_in(*this))} {}
+      store_{std::make_unique<store::etcd_store>(std::move(etcd), ending_with_store(*this, std::move(settings)),
+                                                 run_in(*this))} {}
 
 caf::behavior etcd_store_client::make_behavior() {
   set_down_handler([this](const caf::down_msg& down) {

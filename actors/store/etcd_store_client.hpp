@@ -3,6 +3,7 @@
 // it through actor_store and can't tell the difference.
 //
 // HTTP is on the etcd client's thread; what it brings comes here as messages. Watches of one caller reach it in order.
+// It ends with an error when etcd has begun again, so that all who use it start anew.
 
 #include "actors/store/messages.hpp"
 #include "base/histogram.hpp"

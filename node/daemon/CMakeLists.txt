@@ -1,7 +1,7 @@
 # glocald's inside: the composition of a node and its HTTP API.
 glocal_library(glocal_daemon
   SOURCES actor_trace.cpp api.cpp api_access.cpp bounded_server.cpp catalogue_api.cpp daemon.cpp data_directory.cpp event_streams.cpp exposition.cpp http_api.cpp instance_api.cpp
-          kind_names.cpp lisp_api.cpp metrics.cpp packet_trace.cpp start_checks.cpp status.cpp store_api.cpp store_caller.cpp store_report.cpp store_requests.cpp store_view.cpp store_watches.cpp traffic.cpp vnf_drivers.cpp
+          kind_names.cpp lisp_api.cpp metrics.cpp packet_trace.cpp position_token.cpp start_checks.cpp status.cpp store_api.cpp store_caller.cpp store_report.cpp store_requests.cpp store_view.cpp store_watches.cpp traffic.cpp vnf_drivers.cpp
   LINKS glocal_catalogue glocal_edge_node glocal_actors_edge glocal_actors_lisp glocal_actors_mano glocal_actors_store glocal_api_socket glocal_config glocal_credentials glocal_dpdk glocal_drivers
         nlohmann_json::nlohmann_json PkgConfig::HTTPLIB)
 target_compile_definitions(glocal_daemon PRIVATE GLOCAL_VERSION="${PROJECT_VERSION}")

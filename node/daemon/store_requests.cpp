@@ -3,7 +3,6 @@
 #include "base/base64.hpp"
 #include "base/escape.hpp"
 #include "node/daemon/object_writer.hpp"
-#include "node/daemon/varint.hpp"
 #include "store/slots.hpp"
 
 #include <nlohmann/json.hpp>
@@ -20,9 +19,6 @@ using std::chrono::milliseconds;
 namespace {
 
 constexpr milliseconds longest_wait{10'000};
-constexpr std::size_t max_token_bytes = 6144;
-/// First byte of a token's bytes.
-constexpr char token_format = 1;
 
 [[noreturn]] void refuse(const std::string& why) {
   throw api_refusal{400, why, "invalid"};
@@ -257,33 +253,6 @@ meaning meaning_of(std::string_view verb, store::op_code code) {
   return {200, "ok", ""};
 }
 
-std::vector<store::slot_revision> parse_token(std::string_view token, const store_watch& watch,
-                                              store::slot_id slot_count) {
-  constexpr auto wrong = "'from' is not what a watch of the same keys in this cluster gave as its last id";
-  std::vector<store::slot_revision> out;
-  if (watch.one_key || slot_count == 1) {
-    store::revision at = 0;
-    const auto [end, failure] = std::from_chars(token.data(), token.data() + token.size(), at);
-    if (failure != std::errc{} || end != token.data() + token.size())
-      refuse(wrong);
-    out.push_back({store::slot_of(watch.of, watch.prefix, slot_count), at});
-    return out;
-  }
-  const auto decoded = from_base64url(token);
-  if (!decoded || decoded->empty() || decoded->front() != token_format)
-    refuse(wrong);
-  auto rest = std::string_view{*decoded}.substr(1);
-  for (store::slot_id slot = 0; slot < slot_count; ++slot) {
-    const auto at = take_varint(rest);
-    if (!at)
-      refuse(wrong);
-    out.push_back({slot, *at});
-  }
-  if (!rest.empty())
-    refuse(wrong);
-  return out;
-}
-
 } // namespace
 
 std::string lease_text(store::lease_id id) {
@@ -380,8 +349,14 @@ store_watch parse_watch(const api_query& query, std::string_view last_event_id, 
   const auto asked = from.text("from").value_or("");
   const auto token = last_event_id.empty() ? std::string_view{asked} : last_event_id;
   from.end();
-  if (!token.empty())
-    out.from = parse_token(token, out, slot_count);
+  if (token.empty())
+    return out;
+  const auto only =
+      out.one_key || slot_count == 1 ? std::optional{store::slot_of(out.of, out.prefix, slot_count)} : std::nullopt;
+  auto position = parse_position_token(token, slot_count, only);
+  if (!position)
+    refuse("'from' is not what a watch of the same keys in this cluster gave as its last id");
+  out.from = std::move(*position);
   return out;
 }
 
@@ -544,16 +519,6 @@ api_answer answer_of(store::store_error why) {
   to.add("code", what.code);
   to.close();
   return out;
-}
-
-std::string position_token(const std::vector<store::slot_revision>& positions) {
-  if (positions.size() == 1)
-    return std::to_string(positions.front().at);
-  std::string bytes{token_format};
-  for (const auto& each : positions)
-    put_varint(bytes, each.at);
-  auto out = to_base64url(bytes);
-  return out.size() <= max_token_bytes ? out : std::string{};
 }
 
 std::string event_text(const store::watch_event& event, byte_form form, const std::string* id) {

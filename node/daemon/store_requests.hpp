@@ -8,6 +8,7 @@
 // Pure. Threading: any thread.
 
 #include "node/daemon/http_api.hpp"
+#include "node/daemon/position_token.hpp"
 #include "store/checkpoint.hpp"
 #include "store/placement.hpp"
 #include "store/replica_types.hpp"
@@ -52,8 +53,8 @@ struct store_watch {
   std::string prefix;
   /// The watch is of the key `prefix` alone.
   bool one_key = false;
-  /// What has been seen, when it goes on: as a position token has it.
-  std::vector<store::slot_revision> from{};
+  /// What has been seen, when it goes on.
+  watch_position from{};
   byte_form form = byte_form::text_or_base64;
 };
 struct store_lease {
@@ -93,9 +94,6 @@ struct store_drain {
 /// 404, 410, 413, 503, 504: by what went wrong.
 [[nodiscard]] api_answer answer_of(store::store_error why);
 
-/// A position of a watch as text of header and address: a revision when there is one slot, else all slots' revisions,
-/// packed. Empty when it would be longer than the 6 KiB that servers take for granted.
-[[nodiscard]] std::string position_token(const std::vector<store::slot_revision>& positions);
 /// The event as text/event-stream. @param id its id; null: none.
 [[nodiscard]] std::string event_text(const store::watch_event& event, byte_form form, const std::string* id);
 /// A lease's name as text: 16 hexadecimal digits.

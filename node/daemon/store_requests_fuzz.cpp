@@ -73,13 +73,13 @@ void ask(unsigned which, std::string_view text) {
   case 2: must(parse_scan(query_of(text)).limit > 0); break;
   case 3: {
     const auto watch = parse_watch(query_of(text), {}, slots);
-    must(watch.from.empty() || watch.from.size() == (watch.one_key ? 1u : slots));
-    if (!watch.from.empty())
+    must(watch.from.slots.empty() || watch.from.slots.size() == (watch.one_key ? 1u : slots));
+    if (!watch.from.slots.empty())
       must(parse_watch({{"table", "user"},
                         watch.one_key ? std::pair<const std::string, std::string>{"key", "k"}
                                       : std::pair<const std::string, std::string>{"prefix", ""}},
                        position_token(watch.from), slots)
-               .from.size() == watch.from.size());
+               .from.slots.size() == watch.from.slots.size());
     break;
   }
   case 4: (void)parse_lease(text, true); break;

@@ -158,17 +158,18 @@ TEST_CASE("queries are understood, or refused") {
 }
 
 TEST_CASE("a watch goes on where its token says") {
-  std::vector<store::slot_revision> positions;
+  watch_position positions{.store = GENERATE(as<std::optional<std::uint64_t>>{}, std::nullopt, 0U, ~std::uint64_t{0})};
   for (store::slot_id slot = 0; slot < slots; ++slot)
-    positions.push_back({slot, slot % 2 == 0 ? 0 : ~store::revision{0} >> slot});
+    positions.slots.push_back({slot, slot % 2 == 0 ? 0 : ~store::revision{0} >> slot});
   const auto token = position_token(positions);
   CHECK(parse_watch({{"table", "user"}, {"from", token}}, "", slots).from == positions);
   // A browser gives what it has seen last, and the address it was made with.
   CHECK(parse_watch({{"table", "user"}, {"from", "nonsense"}}, token, slots).from == positions);
   const auto one = parse_watch({{"table", "user"}, {"key", "k"}, {"from", "41"}}, "", slots);
   CHECK(one.one_key);
-  CHECK(one.from == std::vector<store::slot_revision>{{store::slot_of(store::table::user, "k", slots), 41}});
+  CHECK(one.from == watch_position{{{store::slot_of(store::table::user, "k", slots), 41}}});
   CHECK(position_token(one.from) == "41");
+  CHECK(position_token({one.from.slots, 0xbeef}) == "41.beef");
   const std::vector<std::pair<api_query, store::slot_id>> wrong{
       {{{"table", "user"}, {"from", token}}, slots + 1},
       {{{"table", "user"}, {"from", token}}, slots - 1},
@@ -176,13 +177,16 @@ TEST_CASE("a watch goes on where its token says") {
       {{{"table", "user"}, {"key", "k"}, {"from", token}}, slots},
       {{{"table", "user"}, {"key", "k"}, {"prefix", "k"}}, slots},
       {{{"table", "user"}, {"key", ""}}, slots},
+      {{{"table", "user"}, {"key", "k"}, {"from", "41."}}, slots},
+      {{{"table", "user"}, {"key", "k"}, {"from", "41.beef.1"}}, slots},
+      {{{"table", "user"}, {"key", "k"}, {"from", ".beef"}}, slots},
       {{{"table", "user"}, {"from", std::string(5000, 'A')}}, slots}};
   for (const auto& [query, count] : wrong)
     CHECK(refused([&, &query = query, count = count] { return parse_watch(query, "", count); }).first == 400);
-  CHECK(parse_watch({{"table", "user"}, {"from", "41"}}, "", 1).from == std::vector<store::slot_revision>{{0, 41}});
+  CHECK(parse_watch({{"table", "user"}, {"from", "41"}}, "", 1).from == watch_position{{{0, 41}}});
   // 4,096 slots of large revisions fit no header.
   std::vector<store::slot_revision> many(4096, {0, ~store::revision{0}});
-  CHECK(position_token(many).empty());
+  CHECK(position_token({many}).empty());
 }
 
 TEST_CASE("answers say what became of an operation") {

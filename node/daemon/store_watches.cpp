@@ -2,6 +2,7 @@
 
 #include "actors/store/messages.hpp"
 #include "runtime/atoms.hpp"
+#include "store/placement.hpp"
 #include "store/slots.hpp"
 
 #include <caf/send.hpp>
@@ -17,6 +18,8 @@ namespace {
 
 /// How often a client that watches many slots is given its position: what came since is told again when it comes again.
 constexpr std::chrono::seconds position_period{1};
+/// The longest that a first watch waits for the name of its store, unless it goes on in a named one.
+constexpr std::chrono::seconds naming_time{1};
 constexpr std::string_view restarted =
     "event: lost\ndata: {\"error\":\"the watch broke off on this node; go on from the last id\"}\n\n";
 
@@ -42,25 +45,64 @@ caf::behavior store_watches::make_behavior() {
 }
 
 void store_watches::start(start_watch& request) {
-  const auto id = next_++;
-  messages::watch_open open{id, request.what.of, request.what.prefix, request.what.from, {}};
-  if (request.what.one_key)
-    open.only = store::slot_of(request.what.of, request.what.prefix, slot_count_);
   watch added{std::move(request.what), std::move(request.stream), {}};
-  for (const auto& each : added.what.from)
+  for (const auto& each : added.what.from.slots)
     added.positions[each.slot] = each.at;
   // One that goes on has an order from the beginning: its client has a position of every slot.
-  added.ordered = !added.what.from.empty();
-  watches_.emplace(id, std::move(added));
-  send(client_, std::move(open));
+  added.ordered = !added.positions.empty();
+  watches_.emplace(next_, std::move(added));
+  if (const auto id = next_++; store_)
+    open(id);
+  identify();
   arm_tick();
 }
 
+void store_watches::identify() {
+  if (store_ || watches_.empty() || std::exchange(identifies_, true))
+    return;
+  const auto then = [this](const store::entry* row) {
+    identifies_ = false;
+    if (row != nullptr)
+      if (const auto placed = store::decode_placement(std::as_bytes(std::span{row->value})))
+        store_ = placed->store_id;
+    open_waiting();
+  };
+  request(client_, caf::infinite,
+          messages::execute{{store::get_op{store::table::placement, std::string{store::placement_key}}}, naming_time})
+      .then(
+          [then](const messages::executed& answer) {
+            then(answer.reply && answer.reply->front().found ? &*answer.reply->front().found : nullptr);
+          },
+          [then](const caf::error&) { then(nullptr); });
+}
+
+/// Where the name can't be read, a watch that needs none is served all the same, as by any copy of its slots.
+void store_watches::open_waiting() {
+  std::vector<store::watch_id> due;
+  for (const auto& [id, watch] : watches_)
+    if (!watch.is_open && (store_ || !watch.what.from.store))
+      due.push_back(id);
+  for (const auto id : due)
+    open(id);
+}
+
+void store_watches::open(store::watch_id id) {
+  auto& watch = watches_.at(id);
+  const auto& what = watch.what;
+  if (what.from.store && what.from.store != store_)
+    return deliver(id, {{.what = store::watch_event::kind::compacted, .slot = what.from.slots.front().slot}});
+  watch.is_open = true;
+  messages::watch_open request{id, what.of, what.prefix, what.from.slots, {}};
+  if (what.one_key)
+    request.only = store::slot_of(what.of, what.prefix, slot_count_);
+  send(client_, std::move(request));
+}
+
 std::string store_watches::token_of(const watch& of) const {
-  std::vector<store::slot_revision> positions;
+  watch_position out{.store = store_};
   for (const auto& [slot, at] : of.positions)
-    positions.push_back({slot, at});
-  return position_token(positions);
+    out.slots.push_back({slot, at});
+  return position_token(out);
 }
 
 void store_watches::deliver(store::watch_id id, const std::vector<store::watch_event>& events) {
@@ -141,6 +183,7 @@ void store_watches::end(store::watch_id id) {
 
 void store_watches::on_tick() {
   tick_armed_ = false;
+  identify();
   for (auto& [id, watch] : watches_) {
     if (!std::exchange(watch.moved, false) || !watch.ordered)
       continue;

@@ -4,7 +4,7 @@
 //
 // An event has an id where a client that comes again could go on: behind `live`, and then at most once a second, or
 // with every change where one key is watched. None between `resync` and `live`, when rows come in no order of
-// revisions.
+// revisions. An id names its store: one that has begun again gives the same revisions to other changes.
 
 #include "node/daemon/event_streams.hpp"
 #include "node/daemon/store_requests.hpp"
@@ -52,9 +52,15 @@ private:
     bool ordered = false, moved = false;
     /// Its client has not read enough yet, and is looked after.
     bool is_held = false;
+    /// At the store client. Until then it waits for the store's name.
+    bool is_open = false;
   };
 
   void start(start_watch& request);
+  /// Asks which store it is, while a watch wants to know.
+  void identify();
+  void open_waiting();
+  void open(store::watch_id id);
   void deliver(store::watch_id id, const std::vector<store::watch_event>& events);
   [[nodiscard]] std::string token_of(const watch& of) const;
   void pace(store::watch_id id);
@@ -65,9 +71,11 @@ private:
   caf::actor client_;
   const store::slot_id slot_count_;
   std::map<store::watch_id, watch> watches_;
+  /// For good: this actor ends with a client that finds another.
+  std::optional<std::uint64_t> store_;
   store::watch_id next_ = 1;
   std::uint64_t events_ = 0, too_slow_ = 0, compacted_ = 0;
-  bool tick_armed_ = false;
+  bool tick_armed_ = false, identifies_ = false;
 };
 
 } // namespace glocal::node

@@ -337,6 +337,9 @@ private:
       if ((answers && at->done({status, std::move(at->answer), at->may_have_happened})) ||
           (overflows && at->done({too_large, {}, true})))
         return end(at->id);
+      if (answers)
+        warn(at->endpoint, "its answers are refused: they can't be read, or are of another etcd cluster than the first "
+                           "that answered. If etcd was made anew, reload this node");
       at->may_have_happened |= sent_after > 0;
     }
     if (at->has_twin) {

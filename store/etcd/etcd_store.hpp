@@ -25,6 +25,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -39,6 +40,9 @@ struct etcd_store_settings {
   std::chrono::milliseconds deadline{2000};
   std::chrono::milliseconds silence_limit{3000};
   std::size_t max_open_operations = 65'536;
+  /// Called in the owner when etcd has lost what it had, or was set back to a snapshot: all that was read or watched is
+  /// void, and the owner is to begin anew. Null: nobody looks.
+  std::function<void()> on_new_store{};
 };
 
 class etcd_store final : public store {
@@ -131,12 +135,18 @@ private:
   void join(open_watch& watch);
   void hear(watch_id id, std::vector<watch_event> events);
   void hear_created(watch_id id, revision at);
-  void hear_heartbeat(revision at);
+  /// @param is_first of a connection.
+  void hear_heartbeat(revision at, bool is_first);
   void hear_canceled(watch_id id);
   void become_live(open_watch& watch);
   /// Opens the stream elsewhere, if it has been silent for too long. @return whether it has.
   bool leave_silent_stream();
   void deliver(const open_watch& watch, std::vector<watch_event> events);
+
+  /// Asks which store etcd has, if that is in doubt.
+  void identify();
+  /// @param row what names the store; null: there is none.
+  void compare_identity(const entry* row);
 
   const etcd_store_settings settings_;
   const std::shared_ptr<shared> shared_;
@@ -152,6 +162,12 @@ private:
   std::uint64_t ticks_ = 0;
   bool answers_ = true;
   counters counters_;
+  struct {
+    std::optional<std::uint64_t> store{};
+    /// Of all revisions that the stream has told of.
+    revision newest = 0;
+    bool is_doubted = true, is_asked = false, is_set_back = false;
+  } identity_;
 };
 
 } // namespace glocal::store

@@ -14,6 +14,8 @@ namespace {
 /// first of a body's requests, and what it has not read of the body by then may be lost to it (net/http of Go says so).
 constexpr std::size_t heartbeats_to_begin = 4;
 constexpr std::uint64_t ticks_to_live = 2;
+/// Another node may have found out that the store is a new one.
+constexpr std::uint64_t ticks_to_doubt = 10;
 /// Of the silence after which a stream is left; it begins anew when none was for so long.
 constexpr unsigned most_doublings = 4;
 constexpr std::chrono::minutes doubled_for{2};
@@ -183,7 +185,7 @@ void etcd_store::join(open_watch& watch) {
       return false;
     auto& what = heard->value;
     if (what.id == etcd::heartbeat_watch) {
-      shared::run(self, [this, at = what.at] { hear_heartbeat(at); });
+      shared::run(self, [this, at = what.at, is_first = what.created] { hear_heartbeat(at, is_first); });
       const std::lock_guard lock{self->mutex};
       return !what.canceled && (self->awaited.empty() || ++self->heartbeats < heartbeats_to_begin);
     }
@@ -239,6 +241,7 @@ void etcd_store::hear(watch_id id, std::vector<watch_event> events) {
   auto& watch = *at->second;
   const auto last = events.back().at;
   watch.from = std::max(watch.from, last + 1);
+  identity_.newest = std::max(identity_.newest, last);
   if (!watch.given)
     for (const auto& event : events) {
       if (event.what == kind::put)
@@ -267,7 +270,10 @@ void etcd_store::hear_created(watch_id id, revision now_at) {
   watch.begun_at_tick = ticks_;
 }
 
-void etcd_store::hear_heartbeat(revision at) {
+void etcd_store::hear_heartbeat(revision at, bool is_first) {
+  identity_.newest = std::max(identity_.newest, at);
+  identity_.is_doubted |= is_first; // etcd may have been started again
+  identify();
   heard_ = now_;
   has_spoken_ = true;
   for (const auto& [id, watch] : watches_)
@@ -338,7 +344,8 @@ bool etcd_store::leave_silent_stream() {
 
 void etcd_store::tick(timestamp now) {
   now_ = now;
-  ++ticks_;
+  identity_.is_doubted |= ++ticks_ % ticks_to_doubt == 0;
+  identify();
   if (heard_ == timestamp{})
     heard_ = now;
   if (!settings_.heartbeat_as.empty())

@@ -60,6 +60,9 @@ public:
     for (std::size_t i = 0; i < size(); ++i)
       start(i);
   }
+  /// Keeps its members' data as they are now; restore() starts them with these again.
+  void save() { copy_data("", ".saved"); }
+  void restore() { copy_data(".saved", ""); }
   /// With the data that it had.
   void start(std::size_t i) {
     const auto own = name_of(i);
@@ -101,6 +104,17 @@ public:
 private:
   static std::string url_of(int port) { return "http://127.0.0.1:" + std::to_string(port); }
   static std::string name_of(std::size_t i) { return "m" + std::to_string(i); }
+
+  void copy_data(const std::string& from, const std::string& to) {
+    for (std::size_t i = 0; i < size(); ++i) {
+      kill(i);
+      std::filesystem::remove_all(directory_ / (name_of(i) + to));
+      std::filesystem::copy(directory_ / (name_of(i) + from), directory_ / (name_of(i) + to),
+                            std::filesystem::copy_options::recursive);
+    }
+    for (std::size_t i = 0; i < size(); ++i)
+      start(i);
+  }
 
   std::filesystem::path directory_;
   std::vector<held_port> ports_;

@@ -234,8 +234,9 @@ def check_watch(report, file):
     answer("s1", "erase", body={"table": "user", "key": "w/3"})
     eventually(lambda: len(one.changes()) == 10 and len(many.changes()) == 101, "all changes come")
     got = [event["data"]["revision"] for event in one.changes()]
-    report.check(got == versions and [int(event["id"]) for event in one.changes()] == versions,
-                 "a key's changes come in order, with its versions as ids", str(got))
+    store = many.await_live()["id"].split(".")[1]
+    report.check(got == versions and [event["id"] for event in one.changes()] == [f"{version}.{store}" for version in versions],
+                 "a key's changes come in order, with its versions and the store as ids", str(got))
     values = {}
     for event in many.changes():
         values[event["data"]["key"]] = event["data"].get("value")

@@ -41,12 +41,18 @@ def has_row():
     return glocal("get", "user", "greeting", check=False).returncode == 0
 
 
+def watch_greeting(*arguments):
+    return glocal("watch", "user", "greeting", "--count", "1", "-o", "json", *arguments, check=False)
+
+
 def run(report, directory):
     web = WebSites(directory)
     glocal("up", CONFIG)
     await_edges(EDGES, "web")
     web.start()
     glocal("put", "user", "greeting", "hello")
+    position = eventually(lambda: next((event["id"] for event in map(json.loads, glocal("watch", "user", "greeting", "--for", "1s", "-o", "json").stdout.splitlines())
+                                        if "." in event.get("id", "")), None), "a watch has a position")
     download = LongDownload(GOOD)
 
     replace_disks(STORES[:1])
@@ -69,6 +75,12 @@ def run(report, directory):
     glocal("store", "restore", backup, "--overwrite")
     report.check(has_row(), "a backup brings the row back", "")
     report.check(eventually(is_served, "a new flow is served", 60), "new flows are served after that", "")
+
+    revision = int(position.split(".")[0])
+    eventually(lambda: json.loads(glocal("put", "user", "greeting", "again", "-o", "json").stdout)["version"] > revision, "the new store has come as far", 60)
+    stale, unnamed = watch_greeting("--from", position), watch_greeting("--from", revision)
+    report.check((stale.returncode, unnamed.returncode) == (1, 0) and "no longer held" in stale.stderr,
+                 "a watch does not go on from where it was in the former store, though this one has that revision", f"{position}: {stale.stderr.strip()}")
 
 
 if __name__ == "__main__":

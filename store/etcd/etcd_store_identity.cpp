@@ -1,0 +1,71 @@
+// How an etcd_store notices that its etcd has begun again, empty or from a snapshot. Revisions are given out a second
+// time then, so a watch that went on would miss changes, and nobody would say so.
+//
+// The row `placement` names the store, as it does where we keep the slots. A snapshot has the old name: the first who
+// finds etcd behind a revision that it has heard of draws another, and so tells those for whom etcd has caught up.
+
+#include "base/random.hpp"
+#include "store/etcd/etcd_store_parts.hpp"
+#include "store/placement.hpp"
+
+namespace glocal::store {
+namespace {
+
+/// Nothing where there is no row, or one that can't be read.
+std::optional<std::uint64_t> store_named_by(const entry* row) {
+  if (row == nullptr)
+    return {};
+  const auto read = decode_placement(std::as_bytes(std::span{row->value}));
+  return read ? std::optional{read->store_id} : std::nullopt;
+}
+
+std::string row_of_a_new_store() {
+  placement named;
+  named.store_id = random_bits();
+  const auto encoded = encode(named);
+  return {reinterpret_cast<const char*>(encoded.data()), encoded.size()};
+}
+
+} // namespace
+
+void etcd_store::identify() {
+  if (!settings_.on_new_store || identity_.is_asked || !std::exchange(identity_.is_doubted, false))
+    return;
+  identity_.is_asked = true;
+  ask_range(
+      shared_->client, shared_->space, {table::placement, std::string{placement_key}, {}, 1, 0}, settings_.deadline,
+      [self = shared_](std::uint64_t cluster) { return self->is_ours(cluster); },
+      [this, self = shared_, heard_of = identity_.newest](range_outcome got) {
+        shared::run(self, [this, heard_of, found = std::move(got.found)] {
+          identity_.is_asked = false;
+          identity_.is_doubted |= !found;
+          if (!found)
+            return;
+          identity_.is_set_back |= identity_.store && found->at < heard_of;
+          const bool has_row = !found->rows.empty() && found->rows.front().key == placement_key;
+          compare_identity(has_row ? &found->rows.front() : nullptr);
+        });
+      });
+}
+
+void etcd_store::compare_identity(const entry* row) {
+  const auto named = store_named_by(row);
+  if (identity_.store && named != identity_.store) {
+    identity_ = {};
+    return settings_.on_new_store();
+  }
+  if (named && !identity_.is_set_back) {
+    identity_.store = named;
+    return;
+  }
+  identity_.is_asked = true;
+  compare_and_set(table::placement, std::string{placement_key}, row_of_a_new_store(), row != nullptr ? row->version : 0,
+                  0, [this](const auto& result) {
+                    identity_.is_asked = false;
+                    identity_.is_doubted = true;
+                    if (result && result->ok()) // else at the next tick
+                      identify();
+                  });
+}
+
+} // namespace glocal::store

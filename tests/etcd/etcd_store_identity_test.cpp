@@ -1,0 +1,65 @@
+// An etcd that begins again under the stores that use it.
+
+#include "store/placement.hpp"
+#include "tests/etcd/etcd_cluster.hpp"
+#include "tests/etcd/etcd_store_fixture.hpp"
+
+namespace glocal::store {
+namespace {
+
+struct etcd_user {
+  explicit etcd_user(const test::etcd_cluster& etcd)
+      : fixture{etcd.endpoints(), "lab", 30s, false, [this] { ++new_stores; }} {}
+
+  /// Until it knows the store's name, and has heard of all that is written.
+  void settle() {
+    while (name().empty())
+      fixture.run_for(20ms);
+    fixture.run_until_idle();
+  }
+  [[nodiscard]] std::string name() { return fixture.value(table::placement, std::string{placement_key}); }
+  void write(int rows) {
+    for (int i = 0; i < rows; ++i)
+      REQUIRE(fixture.op(put_op{table::user, "row", "value"}));
+  }
+  void await_new_store() {
+    fixture.run_until([&] { return new_stores > 0; });
+  }
+
+  int new_stores = 0;
+  etcd_store_fixture fixture;
+};
+
+TEST_CASE("an etcd that has lost its data is a new store, and one that has only started again is not") {
+  test::etcd_cluster etcd{1};
+  etcd_user user{etcd};
+  user.settle();
+  const auto name = user.name();
+  etcd.kill(0);
+  etcd.start(0);
+  user.settle();
+  CHECK(user.name() == name);
+  CHECK(user.new_stores == 0);
+
+  etcd.wipe();
+  user.await_new_store();
+}
+
+TEST_CASE("an etcd that was set back is a new store, also for who comes when it has caught up") {
+  test::etcd_cluster etcd{1};
+  etcd_user early{etcd}, late{etcd};
+  early.settle();
+  etcd.save();
+  early.write(20);
+  late.settle();
+  early.settle();
+  REQUIRE(early.new_stores + late.new_stores == 0);
+
+  etcd.restore();
+  early.await_new_store();
+  early.write(100); // `late` runs only when it is told to
+  late.await_new_store();
+}
+
+} // namespace
+} // namespace glocal::store
