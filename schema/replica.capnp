@@ -135,6 +135,8 @@ struct RollCall {
 struct RollAnswer {
   generation @0 :Generation;
   copies     @1 :List(Copy);    # null: it has not entered that generation yet
+  wish       @2 :UInt8;         # where its cluster file has the register: 1 embedded, 2 external; else it does not say
+  mayMove    @3 :Bool;          # nothing at this node keeps the register from going there
 }
 
 struct Copy {

@@ -1,6 +1,6 @@
 #pragma once
-// How a configuration register is made anew from the replicas: when it has lost what it said, or has to leave its node.
-// Pure values and functions; actors/store/register_actor.hpp drives them.
+// How a configuration register is made anew from the replicas: when it has lost what it said, or has to go
+// elsewhere. Pure values and functions; actors/store/register_actor.hpp drives them.
 //
 // Each register of a cluster's life is a generation, with epochs of its own above all earlier ones. A node enters one
 // durably, and its replicas say nothing until that register has a view for them. So when all nodes have entered it, no
@@ -35,7 +35,7 @@ inline constexpr std::uint32_t most_generations = 1 << 22;
 struct register_generation {
   /// 0: the one that the cluster began with.
   std::uint32_t number = 0;
-  /// Of an embedded register; else empty.
+  /// Of an embedded register; empty: it is external, in an etcd.
   node_name host{};
   /// The host before, where that did not answer: nobody waits for its copies.
   node_name given_up{};
@@ -66,10 +66,15 @@ struct roll_call {
 
   bool operator==(const roll_call&) const = default;
 };
+/// Where a node's cluster file has the register. Where it is, the generation says.
+enum class register_wish : std::uint8_t { unsaid, embedded, external };
 struct roll_answer {
   std::optional<register_generation> generation{};
   /// Of the slots that were asked for, those that it has anything of. None: it has not entered that generation yet.
   std::optional<std::vector<slot_copy>> copies{};
+  register_wish wish = register_wish::unsaid;
+  /// Nothing at this node keeps the register from going there.
+  bool may_move = false;
 
   bool operator==(const roll_answer&) const = default;
 };

@@ -52,6 +52,8 @@ bytes encode(const roll_answer& value) {
   auto root = message.initRoot<wire::RollAnswer>();
   if (value.generation)
     fill(root.initGeneration(), *value.generation);
+  root.setWish(static_cast<std::uint8_t>(value.wish));
+  root.setMayMove(value.may_move);
   if (!value.copies)
     return message.finish();
   auto copies = root.initCopies(static_cast<unsigned>(value.copies->size()));
@@ -82,6 +84,9 @@ expected<roll_call, store_error> decode_roll_call(byte_view in) {
 expected<roll_answer, store_error> decode_roll_answer(byte_view in) {
   return decode<wire::RollAnswer, roll_answer>(in, [](wire::RollAnswer::Reader root) {
     roll_answer out{generation_in(root), {}};
+    if (const auto wish = static_cast<register_wish>(root.getWish()); wish <= register_wish::external)
+      out.wish = wish;
+    out.may_move = root.getMayMove();
     if (!root.hasCopies())
       return out;
     auto& copies = out.copies.emplace();

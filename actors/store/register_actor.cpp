@@ -17,9 +17,14 @@ register_actor::register_actor(caf::actor_config& config, register_settings sett
       transport_{std::move(transport)}, node_{std::move(node)} {}
 
 caf::behavior register_actor::make_behavior() {
-  register_ = settings_.make ? settings_.make(*this)
-                             : embedded_register(*this, transport_, [this] { return generation_.value().host; });
-  register_->watch([this](store::slot_id slot, const store::register_value& value) { on_change(slot, value); });
+  embedded_ = embedded_register(*this, transport_, [this] { return generation_.value().host; });
+  if (settings_.make) {
+    external_ = settings_.make(*this);
+    external_->watch([this](store::slot_id slot, const store::register_value& value) {
+      if (generation_ && generation_->host.empty())
+        on_change(slot, value);
+    });
+  }
   runtime::subscribe_peers(this, transport_);
   const auto asker = [this] { return caf::actor_cast<caf::actor>(current_sender()); };
   return {
@@ -41,7 +46,7 @@ void register_actor::read(store::slot_id slot, const caf::actor& asker) {
   if (!is_usable())
     return send(asker, messages::register_answer{slot, std::nullopt});
   ++reads_;
-  register_->get(slot, [this, asked = question_of(slot), asker](std::optional<store::register_value> value) {
+  current()->get(slot, [this, asked = question_of(slot), asker](std::optional<store::register_value> value) {
     unreachable_ += !value;
     answers_ = value.has_value();
     if (value && !admits(asked, *value))
@@ -56,7 +61,7 @@ void register_actor::set(messages::register_set& request, const caf::actor& aske
     return send(asker, messages::register_outcome{request.slot, {}});
   ++sets_;
   request.wanted.store = generation_->store;
-  register_->compare_and_set(request.slot, request.expected, std::move(request.wanted),
+  current()->compare_and_set(request.slot, request.expected, std::move(request.wanted),
                              [this, asked = question_of(request.slot), asker](store::set_outcome outcome) {
                                using kind = store::set_outcome::kind;
                                if (outcome.what != kind::unknown && !admits(asked, outcome.now))
@@ -119,7 +124,8 @@ void register_actor::note_epoch(store::slot_id slot, store::epoch_number epoch) 
 }
 
 void register_actor::on_exit() {
-  register_.reset();
+  embedded_.reset();
+  external_.reset();
   move_requests_.clear();
   node_ = {};
 }
@@ -144,6 +150,13 @@ std::string register_actor::fault() const {
     return fmt::format("no slot gets another primary until {0} is back, or has given up the register (glocal store "
                        "drain {0} --register-only)",
                        host);
+  if (wants_move() && !external_)
+    return fmt::format("{0} takes no part: the register is in etcd, and its cluster file names none. The register "
+                       "leaves etcd when the files of all store nodes say so; else write 'register' as it was",
+                       transport_.node);
+  if (wants_move() && !external_fault_.value_or("").empty())
+    return fmt::format("the register stays at {}: the etcd that the cluster file of {} names {}", host, transport_.node,
+                       *external_fault_);
   return fault_;
 }
 

@@ -8,11 +8,12 @@
 //   nobody has anything of a slot, in the first generation   its first owner may begin it
 //   all copies are of earlier generations                    the node whose log ends latest registers its first view
 //   the register says less than this node knew it had said   the next generation begins, once all nodes answer
+//   all nodes' files have the register elsewhere             the next generation begins there
 //
 // Nothing of another store is taken, and nothing of it overwritten: not a node's generation, nor the register's views.
 // A node whose store is not the one that most have keeps its replicas waiting.
 //
-// Its register is made inside it, so that what the register calls back runs here.
+// Its registers are made inside it, so that what they call back runs here.
 // Messages: register_read, register_set, register_changed, generation_loaded, vacate_register (messages.hpp); the frame
 // roll_call.
 
@@ -36,7 +37,7 @@ struct register_settings {
   std::shared_ptr<const store::hash_ring> ring;
   /// Of each slot.
   std::size_t copies = 0;
-  /// Null: it is embedded, at the node that the generation names.
+  /// Of the external one that the cluster file names. Null: it is to be embedded.
   register_factory make;
 };
 
@@ -71,7 +72,13 @@ private:
   void read(store::slot_id slot, const caf::actor& asker);
   void set(store_messages::register_set& request, const caf::actor& asker);
   void on_change(store::slot_id slot, store::register_value value);
-  [[nodiscard]] bool is_usable() const noexcept { return copies_ && !is_lost_ && !is_outnumbered_; }
+  /// That of the generation. Null: it is external, and this node's file does not say where. REQUIRES: a generation.
+  [[nodiscard]] store::config_register* current() const noexcept {
+    return generation_->host.empty() ? external_.get() : embedded_.get();
+  }
+  [[nodiscard]] bool is_usable() const noexcept {
+    return copies_ && !is_lost_ && !is_outnumbered_ && current() != nullptr;
+  }
   [[nodiscard]] question question_of(store::slot_id slot) const;
   [[nodiscard]] bool admits(const question& asked, store::register_value& value);
   [[nodiscard]] bool is_of_this_store(store::slot_id slot, store::register_value& value);
@@ -101,6 +108,12 @@ private:
   [[nodiscard]] caf::response_promise on_vacate(store_messages::vacate_register& asked);
   [[nodiscard]] store_messages::vacated vacate(const store_messages::vacate_register& asked,
                                                std::vector<store::node_name> absent);
+  [[nodiscard]] store::register_wish wish() const noexcept;
+  /// The register is not where this node's file has it.
+  [[nodiscard]] bool wants_move() const noexcept;
+  [[nodiscard]] bool may_move() const;
+  void try_external();
+  [[nodiscard]] bool move_if_all_want(const store::roll& answers);
   [[nodiscard]] bool is_store_node(const store::node_name& node) const;
   void rest();
   void hurry();
@@ -109,7 +122,10 @@ private:
   const register_settings settings_;
   const runtime::transport transport_;
   caf::actor node_;
-  std::unique_ptr<store::config_register> register_;
+  std::unique_ptr<store::config_register> embedded_, external_;
+  /// Why the register can't go to the external one, as of the last try; none: it has not been tried.
+  std::optional<std::string> external_fault_;
+  bool tries_external_ = false;
 
   /// What the disk has is known.
   bool is_loaded_ = false;

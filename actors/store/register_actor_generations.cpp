@@ -64,6 +64,10 @@ void register_actor::find_store(const store::roll& answers) {
   if (!absent.empty())
     return complain(
         fmt::format("a new store begins when all its nodes are there; it waits for {}", fmt::join(absent, ", ")));
+  for (const auto& [node, answer] : answers)
+    if (answer.wish != wish() && answer.wish != store::register_wish::unsaid)
+      return complain(fmt::format("a new store begins when the cluster files of {} and {} have the same 'register'",
+                                  transport_.node, node));
   complain("");
   if (settings_.ring->nodes().front().name == transport_.node)
     begin_store();
@@ -105,10 +109,11 @@ void register_actor::note_store(const node_name& node, std::optional<store::stor
 void register_actor::enter(const store::register_generation& generation, bool is_saved) {
   if (!is_saved && generation.number > 0)
     spdlog::warn("slots wait for generation {} of the register{}", generation.number,
-                 generation.host.empty() ? "" : ", at " + generation.host);
+                 generation.host.empty() ? ", in etcd" : ", at " + generation.host);
   generation_ = generation;
   is_lost_ = false;
   foreign_.clear();
+  external_fault_.reset();
   fault_.clear();
   fence_replicas(is_saved);
   // The others need not wait for this node's disk.
@@ -138,7 +143,7 @@ void register_actor::fence_replicas(bool is_saved) {
 // The roll.
 
 store::roll_answer register_actor::answer_for(const std::vector<store::slot_id>& slots) const {
-  store::roll_answer out{generation_, {}};
+  store::roll_answer out{generation_, {}, wish(), may_move()};
   if (!copies_)
     return out;
   auto& copies = out.copies.emplace();
@@ -192,8 +197,9 @@ void register_actor::ask(const node_name& node, const std::vector<store::slot_id
 void register_actor::call_roll() {
   if (!is_loaded_ || is_calling_ || is_resting_)
     return;
-  if (generation_ && !has_news_ && !is_lost_ && unregistered_.empty() && move_requests_.empty())
+  if (generation_ && !has_news_ && !is_lost_ && unregistered_.empty() && move_requests_.empty() && !wants_move())
     return fault_.clear();
+  try_external();
   is_calling_ = true;
   has_news_ = false;
   const auto roll = std::make_shared<roll_under_way>(
@@ -235,6 +241,8 @@ void register_actor::conclude(roll_under_way& done) {
     return;
   if (!generation_)
     return find_store(done.answers);
+  if (absent.empty() && move_if_all_want(done.answers))
+    return;
   const auto wait_for = [&](std::string_view what) {
     std::erase_if(absent, [&](const auto& node) { return done.answers.contains(node) && pause_ < longest_pause; });
     complain(absent.empty() ? "" : fmt::format("{}; it waits for {}", what, fmt::join(absent, ", ")));
@@ -294,17 +302,58 @@ void register_actor::rebuild(const roll_under_way& done) {
 
 /// In the place of whatever an earlier generation has left there. When it fails, the replica's next read asks again.
 void register_actor::register_first_view(store::slot_id slot, store::slot_view view) {
-  if (!registering_.insert(slot).second)
+  if (current() == nullptr || !registering_.insert(slot).second)
     return;
   view.store = generation_->store;
-  register_->get(slot, [this, slot, view, entry = entries_](std::optional<store::register_value> before) {
+  current()->get(slot, [this, slot, view, entry = entries_](std::optional<store::register_value> before) {
     if (!before || before->view.epoch >= view.epoch || entry != entries_ || !is_of_this_store(slot, *before) ||
         question_of(slot).known >= view.epoch) {
       registering_.erase(slot);
       return;
     }
-    register_->compare_and_set(slot, before->version, view, [this, slot](const auto&) { registering_.erase(slot); });
+    current()->compare_and_set(slot, before->version, view, [this, slot](const auto&) { registering_.erase(slot); });
   });
+}
+
+// The register goes to an etcd, or leaves it.
+
+store::register_wish register_actor::wish() const noexcept {
+  return external_ ? store::register_wish::external : store::register_wish::embedded;
+}
+
+bool register_actor::wants_move() const noexcept {
+  return generation_ && generation_->host.empty() != (external_ != nullptr);
+}
+
+bool register_actor::may_move() const {
+  if (!wants_move() || !copies_ || (external_ && external_fault_ != ""))
+    return false;
+  // The next generation would not know that these are to go.
+  const auto is_given_up = [this](const auto& copy) {
+    return copy.end.epoch != 0 && !generation_->has(copy.end.epoch);
+  };
+  return generation_->given_up != transport_.node || std::ranges::none_of(*copies_, is_given_up);
+}
+
+/// All slots would stop for one that can't be used.
+void register_actor::try_external() {
+  if (!external_ || !wants_move() || std::exchange(tries_external_, true))
+    return;
+  external_->get(0, [this](const std::optional<store::register_value>& value) {
+    tries_external_ = false;
+    const bool is_foreign = value && value->version != 0 && value->view.store != generation_->store;
+    external_fault_ = !value       ? "does not answer"
+                      : is_foreign ? "has that of another store; erase the keys under /glocal/CLUSTER/register/ there"
+                                   : "";
+  });
+}
+
+/// REQUIRES: `answers` are those of all store nodes, in this generation.
+bool register_actor::move_if_all_want(const store::roll& answers) {
+  if (!std::ranges::all_of(answers, [](const auto& each) { return each.second.may_move; }))
+    return false;
+  enter({generation_->number + 1, first_generation().host, "", generation_->store});
+  return true;
 }
 
 // An embedded register leaves its node.
@@ -315,7 +364,7 @@ caf::response_promise register_actor::on_vacate(messages::vacate_register& asked
     promise.deliver(messages::vacated{false, fault()});
     return promise;
   }
-  if (settings_.make || (generation_ && generation_->host != asked.node)) {
+  if (generation_ ? generation_->host != asked.node : external_ != nullptr) {
     promise.deliver(messages::vacated{});
     return promise;
   }

@@ -142,9 +142,8 @@ public:
     settings.ring = ring;
     settings.replicas = replicas_;
     settings.replica.watches = slots_;
-    if (is_embedded)
-      start_register_server(host);
-    else
+    start_register_server(host);
+    if (!is_embedded)
       settings.config_register = process_register::factory(registers);
     host.node =
         sim.own(sim.system().spawn<store_node>(settings, host.transport, host.disks.storage(ring->slot_count())));
@@ -279,7 +278,8 @@ public:
   }
 
   runtime::simulation sim;
-  const bool is_embedded;
+  /// In the file of nodes that start from now on.
+  bool is_embedded;
   std::shared_ptr<const glocal::store::hash_ring> ring;
   std::shared_ptr<process_register::values> registers = std::make_shared<process_register::values>();
   std::map<std::string, store_host> hosts;

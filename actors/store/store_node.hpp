@@ -43,7 +43,7 @@ struct store_node_settings {
   /// Copies of each slot, as far as there are nodes.
   std::size_t replicas = 3;
   store::replica_options replica = default_replica_options();
-  /// Null: it is embedded; the node then needs an embedded_register_server.
+  /// As register_settings::make. Where it is embedded, or ever was, the node needs an embedded_register_server.
   register_factory config_register;
   /// Actors that share the node's slots: as many as workers may run at the same time. More only make smaller turns.
   std::size_t shards = 1;

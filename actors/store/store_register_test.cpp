@@ -14,7 +14,7 @@ namespace {
 #ifdef __SANITIZE_ADDRESS__
 constexpr unsigned long register_stories = 2;
 #else
-constexpr unsigned long register_stories = 30;
+constexpr unsigned long register_stories = 40;
 #endif
 
 struct registered_cluster : resized_cluster {
@@ -41,6 +41,11 @@ struct registered_cluster : resized_cluster {
       switch_off(node);
     for (int node = size.first; node <= size.nodes; ++node)
       switch_on(node);
+  }
+  /// With the cluster file as it is now.
+  void reload(int node) {
+    switch_off(node);
+    switch_on(node);
   }
   /// Rows may be out of reach, but none is said not to be there, or to be as it was before.
   void check_tells_no_lie() {
@@ -119,11 +124,15 @@ public:
     for (; steps > 0; --steps) {
       const auto host = cluster_.is_embedded ? cluster_.host() : 0;
       leave_behind(host);
-      (this->*(cluster_.is_embedded ? pick(of_embedded) : &register_story::empty))(host);
+      if (up_to(4) == 1)
+        change_kind(host);
+      else
+        (this->*(cluster_.is_embedded ? pick(of_embedded) : &register_story::empty))(host);
       for (int deaths = up_to(3); deaths > 1; --deaths)
         interrupt();
       cluster_.check_tells_no_lie();
       cluster_.check_settles();
+      REQUIRE(cluster_.agreed("host").empty() != cluster_.is_embedded);
       for (const auto& key : std::exchange(*acknowledged_, {})) {
         INFO(key);
         REQUIRE(cluster_.value(store::table::user, key) == "there");
@@ -175,6 +184,20 @@ private:
     }
   }
 
+  void change_kind(int host) {
+    cluster_.is_embedded = !cluster_.is_embedded;
+    tell("the register is to be {}", cluster_.is_embedded ? "embedded" : "external");
+    const bool loses_host = host != 0 && up_to(2) == 1;
+    for (int node = 1; node <= cluster_.size.nodes; ++node)
+      if (node != host) {
+        cluster_.reload(node);
+        write_up_to(2000);
+      }
+    if (loses_host)
+      cut_host_off(host);
+    if (host != 0)
+      cluster_.reload(host);
+  }
   void empty(int) {
     tell("the register is emptied");
     cluster_.registers->current.clear();
@@ -355,6 +378,101 @@ TEST_CASE("an embedded register does not move where that could lose rows, or wou
   cluster.sim.advance(5s);
   CHECK_THAT(cluster.ask_to({"s1"}).why, Contains(why));
   CHECK(cluster.agreed("generation") == "0");
+}
+
+TEST_CASE("the register goes to an external one when all nodes' files name that, and it can be used") {
+  registered_cluster cluster{{3, 3}};
+  cluster.is_embedded = false;
+  std::string obstacle;
+  SECTION("at once") {}
+  SECTION("when it answers") {
+    cluster.registers->unreachable = true;
+    obstacle = "does not answer";
+  }
+  SECTION("when another store's is erased from it") {
+    cluster.registers->current[0] = {1, {.epoch = 1, .primary = {}, .members = {}, .store = 7}};
+    obstacle = "has that of another store";
+  }
+  for (const int node : {3, 2, 1}) {
+    CHECK(cluster.host() == 1);
+    cluster.reload(node);
+    cluster.sim.advance(5s);
+    cluster.await_whole();
+    if (obstacle.empty())
+      CHECK(cluster.agreed("fault").empty()); // or who reloads one after the other would wait for ever
+  }
+  if (!obstacle.empty()) {
+    CHECK(cluster.host() == 1);
+    CHECK_THAT(cluster.state("store register", "fault"), Contains("stays at s1") && Contains(obstacle));
+    cluster.registers->unreachable = false;
+    cluster.registers->current.clear();
+  }
+  cluster.check_settles();
+  CHECK(cluster.agreed("host").empty());
+  CHECK(cluster.agreed("generation") == "1");
+  cluster.switch_off(1);
+  cluster.await_served();
+  cluster.load.check();
+}
+
+TEST_CASE("the register leaves an external one, dead or alive, only when no node's file names that") {
+  registered_cluster cluster{{3, 3}, register_kind::shared};
+  cluster.is_embedded = true;
+  cluster.reload(3);
+  cluster.sim.advance(10s);
+  CHECK(cluster.agreed("generation") == "0");
+  CHECK_THAT(Catch::Detail::stringify(cluster.states("store register", "fault")), Contains("s3 takes no part"));
+  for (int i = 0; i < 60; ++i)
+    cluster.load.write();
+  CHECK(cluster.load.unknown == 0);
+  cluster.registers->unreachable = GENERATE(false, true);
+  for (const int node : {1, 2})
+    cluster.reload(node);
+  cluster.check_settles();
+  CHECK(cluster.host() == 1);
+  CHECK(cluster.agreed("fault").empty());
+}
+
+TEST_CASE("what a node that was given up has committed alone is gone before the register moves on") {
+  registered_cluster cluster{{3, 3}};
+  const auto key = cluster.key_at("s1", store::table::user);
+  cluster.is_embedded = false;
+  for (const int node : {2, 3}) {
+    cluster.reload(node);
+    cluster.check_settles();
+  }
+  cluster.sim.network().partition({{"e1", "s1"}, {"s2", "s3"}});
+  CHECK_FALSE(cluster.op(store::put_op{store::table::user, key, "alone"}));
+  cluster.sim.advance(10s);
+  cluster.switch_off(1);
+  cluster.sim.advance(2s);
+  REQUIRE(cluster.take_register_from(1));
+  cluster.sim.advance(5s);
+  cluster.switch_on(1);
+  cluster.check_settles();
+  CHECK(cluster.agreed("host").empty());
+  REQUIRE(cluster.steer("s2", store_messages::rebalance_request{}).what == store_messages::steered::kind::done);
+  cluster.check_settles();
+  REQUIRE(cluster.primary_of(store::table::user, key) == "s1");
+  CHECK(cluster.value(store::table::user, key).empty());
+}
+
+TEST_CASE("a new store does not begin while the files differ on its register") {
+  registered_cluster cluster{{3, 3}};
+  for (const int node : {1, 2, 3}) {
+    cluster.switch_off(node);
+    cluster.hosts.at(resized_cluster::name_of(node)).wipe();
+  }
+  for (const int node : {1, 2, 3}) {
+    cluster.is_embedded = node != 3;
+    cluster.switch_on(node);
+  }
+  cluster.sim.advance(5s);
+  CHECK(cluster.agreed("generation").empty());
+  CHECK_THAT(cluster.state("store register", "fault"), Contains("have the same 'register'"));
+  cluster.is_embedded = true;
+  cluster.reload(3);
+  cluster.await_whole();
 }
 
 TEST_CASE("a client ends when the store has begun again with empty disks, and not when it only has restarted") {

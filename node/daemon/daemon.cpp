@@ -273,7 +273,7 @@ expected<void, std::string> daemon::parts::open_engine() {
     return unexpected{opened.error().message};
   engine = std::move(*opened);
   meters = std::make_shared<actors::slot_meters>(config.store.slots);
-  return settle_register(on_disk, config.store.where);
+  return {};
 }
 
 std::string daemon::parts::register_text() const {
@@ -405,7 +405,7 @@ std::vector<runtime::child_spec> daemon::parts::node_children() {
     spec.start = std::move(start);
     children.push_back(std::move(spec));
   };
-  if (is_store() && !etcd)
+  if (is_store())
     add(std::string{actors::register_server_name}, [this](caf::local_actor& parent) {
       const auto open = [this] {
         return store::open_rocksdb(on_disk.embedded_register, {config.name, ring->slot_count()});

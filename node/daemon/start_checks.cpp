@@ -92,8 +92,6 @@ expected<void, std::string> check_start(const cluster_config& config, const node
       return unexpected{sites.error()};
   if (self.has(role::store) && config.store.backend != store_backend::etcd) {
     const store_paths paths{options.data_dir, self.name};
-    if (auto kept = check_register_stays(paths, config.store.where); !kept)
-      return kept;
     if (const auto fits =
             store::check_rocksdb(paths.rows, {config.name, static_cast<store::slot_id>(config.store.slots)});
         !fits)

@@ -140,7 +140,8 @@ json store_status(const actor_record& node, const std::string& etcd, const std::
   const auto ways = of_kind(records, "store register");
   const bool answers = std::ranges::all_of(ways, [](const auto* way) { return state_of(*way, "answers") == "true"; });
   const auto host = ways.empty() ? std::string{} : std::string{state_of(*ways.front(), "host")};
-  const auto what = !etcd.empty() ? etcd : host.empty() ? "embedded" : "embedded at " + host;
+  const bool is_begun = !ways.empty() && !state_of(*ways.front(), "generation").empty();
+  const auto what = !host.empty() ? "embedded at " + host : !etcd.empty() ? etcd : is_begun ? "in etcd" : "embedded";
   return {{"slots", number_of(node, "slots")},
           {"copies", number_of(node, "copies")},
           {"keys", number_of(node, "keys")},

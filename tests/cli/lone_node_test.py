@@ -106,7 +106,6 @@ class LoneNode(unittest.TestCase):
     def test_a_node_goes_on_as_it_is_when_it_would_not_start_again(self):
         changes = [("slots: 4", "slots: 8", "that number can't change"),
                    ("cluster: lone", "cluster: other", "belongs to cluster 'lone'"),
-                   ("slots: 4", "slots: 4, register: {etcd: local}", "it can't move"),
                    ("nodes:", "security: {tls: on, certificates: pki}\nnodes:", "s1.key"),
                    ("[store]", "[store], api: {listen: '127.0.0.1:9', token_file: token}", "the API's token"),
                    ("[store]", "[store, lisp], lisp: {listen: 192.0.2.1}", "can't listen at 192.0.2.1")]

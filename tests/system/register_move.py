@@ -1,0 +1,87 @@
+"""The register leaves its etcd and comes back, by cluster files and reloads alone. No acknowledged write is lost, and a download goes on."""
+
+import pathlib
+import sys
+import threading
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts" / "demo.d"))
+
+from figure3 import CLUSTER, CONFIG, EDGES, GOOD, WebSites  # noqa: E402
+from lab import await_edges, edited, eventually, glocal, in_host, run_scenario, status_by_node  # noqa: E402
+from long_download import LongDownload  # noqa: E402
+from reload import is_served, reload  # noqa: E402
+
+STORES = ("store1", "store2", "store3")
+EMBEDDED = CONFIG.read_text()
+IN_ETCD = edited(EMBEDDED, [("store: {", "store: {register: {etcd: local}, ")])
+NOWHERE = edited(EMBEDDED, [("store: {", "store: {register: {etcd: 'http://10.255.0.21:9'}, ")])
+
+
+class Writer(threading.Thread):
+    def __init__(self):
+        super().__init__(daemon=True)
+        self.acknowledged, self.ends = set(), threading.Event()
+        self.start()
+
+    def run(self):
+        for number in range(1_000_000):
+            if glocal("put", "user", f"row-{number}.", "there", check=False).returncode == 0:
+                self.acknowledged.add(f"row-{number}.")
+            if self.ends.wait(0.02):
+                return
+
+
+def await_health(words):
+    return eventually(lambda: next((line for line in glocal("store", "status", check=False).stdout.splitlines() if words in line), None), f"store status says '{words}'", 60)
+
+
+def is_everywhere(place):
+    return all(status_by_node()[name].get("store", {}).get("register", {}).get("what", "").startswith(place) for name in STORES)
+
+
+def run(report, directory):
+    web = WebSites(directory)
+    file = directory / "figure3.yaml"
+    file.write_text(IN_ETCD)
+    glocal("up", file, timeout=120)
+    await_edges(EDGES, "web")
+    web.start()
+    download, writer = LongDownload(GOOD), Writer()
+
+    file.write_text(EMBEDDED)
+    reload("store3", until_ready=False)
+    report.check(await_health("store3 takes no part"), "one file without the etcd moves nothing, and store status says so", "store3")
+    for name in STORES[:2]:
+        reload(name, until_ready=False)
+    await_health("healthy: ")
+    report.check(is_everywhere("embedded at store1"), "the register leaves etcd when all files say so", "embedded at store1")
+
+    file.write_text(NOWHERE)
+    reload("store3")
+    report.check(await_health("does not answer").count("the register stays at store1"), "an etcd that does not answer is said at the first node", "store3")
+
+    file.write_text(IN_ETCD)
+    for name in reversed(STORES):
+        report.check(is_everywhere("embedded at store1"), f"it stays where it is until {name} has read the file, too", "embedded at store1")
+        reload(name)
+        await_health("healthy: ")
+    eventually(lambda: is_everywhere("etcd at "), "the register is in etcd", 60)
+    await_health("healthy: ")
+
+    in_host("store1", "kill", "-STOP", (pid := status_by_node()["store1"]["pid"]))
+    report.check(await_health("degraded: "), "slots now get other primaries without the node that had the register", "store1 stands still")
+    in_host("store1", "kill", "-CONT", pid)
+    await_health("healthy: ")
+
+    writer.ends.set()
+    writer.join()
+    rows = glocal("scan", "user").stdout
+    lost = {key for key in writer.acknowledged if key not in rows}
+    report.check(writer.acknowledged and not lost, "no acknowledged write is lost", f"{len(lost)} of {len(writer.acknowledged)}")
+    report.check(eventually(lambda: is_served("subscriber"), "a new flow is served", 60), "new flows are served", "")
+    arrived = download.finish()
+    report.check(arrived == web.sha256, "one connection has outlived all of it", f"SHA-256 {arrived[:16]}")
+
+
+if __name__ == "__main__":
+    sys.exit(run_scenario(run, CLUSTER))
