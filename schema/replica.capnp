@@ -124,6 +124,8 @@ struct Generation {
   host    @1 :Data;
   givenUp @2 :Data;
   store   @3 :UInt64;   # Unix time of its beginning << 32 | random bits; 0: it is older than this field
+  # Only on a node's disk: the number of the last generation that gave this node up; 0: none.
+  givenUpIn @4 :UInt32;
 }
 
 # A store node asks all others for their generation, and for what they have of some slots.

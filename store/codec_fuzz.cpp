@@ -76,7 +76,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   check(in, decode_register_request);
   check_bytes(in, decode_register_reply);
   check(in, decode_placement);
-  check(in, decode_register_generation);
+  check(in, decode_entered_generation);
   check(in, decode_roll_call);
   check(in, decode_roll_answer);
   return 0;
@@ -104,7 +104,7 @@ extern "C" std::size_t glocal_fuzz_seed_input(std::size_t index, std::uint8_t* o
     inputs.push_back(encode(payload));
   inputs.push_back(encode(placement{{"s4"}, true, {{"s1", "s2"}, {"s2", "s3"}}, {{1, {"s2", "s4"}}}}));
   const register_generation generation{2, "s2", "s1"};
-  inputs.push_back(encode(generation));
+  inputs.push_back(encode(entered_generation{generation, 1}));
   inputs.push_back(encode(roll_call{generation, {1, 7}}));
   inputs.push_back(encode(roll_answer{generation, {{{7, 3, {2, 41}}}}}));
   if (index >= inputs.size() || inputs[index].size() > capacity)

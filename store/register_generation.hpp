@@ -49,6 +49,16 @@ struct register_generation {
   }
 };
 
+/// What a node keeps on its disk.
+struct entered_generation {
+  register_generation generation{};
+  /// The last one that gave this node up; 0: none. Copies from before it may have committed what no other node has, and
+  /// later generations may begin before they are erased.
+  std::uint32_t given_up_in = 0;
+
+  bool operator==(const entered_generation&) const = default;
+};
+
 /// What a node has of a slot.
 struct slot_copy {
   slot_id slot = 0;
@@ -99,10 +109,10 @@ using store_census = std::map<node_name, store_id>;
 [[nodiscard]] std::string describe_discord(const store_census& census);
 
 // register_generation_codec.cpp; errors as in replica_codec.hpp.
-[[nodiscard]] bytes encode(const register_generation& value);
+[[nodiscard]] bytes encode(const entered_generation& value);
 [[nodiscard]] bytes encode(const roll_call& value);
 [[nodiscard]] bytes encode(const roll_answer& value);
-[[nodiscard]] expected<register_generation, store_error> decode_register_generation(byte_view in);
+[[nodiscard]] expected<entered_generation, store_error> decode_entered_generation(byte_view in);
 [[nodiscard]] expected<roll_call, store_error> decode_roll_call(byte_view in);
 [[nodiscard]] expected<roll_answer, store_error> decode_roll_answer(byte_view in);
 

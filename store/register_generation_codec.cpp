@@ -30,9 +30,11 @@ std::optional<register_generation> generation_in(Reader root) {
 
 } // namespace
 
-bytes encode(const register_generation& value) {
-  message_builder message{1, value.host.size() + value.given_up.size()};
-  fill(message.initRoot<wire::Generation>(), value);
+bytes encode(const entered_generation& value) {
+  message_builder message{1, value.generation.host.size() + value.generation.given_up.size()};
+  auto root = message.initRoot<wire::Generation>();
+  fill(root, value.generation);
+  root.setGivenUpIn(value.given_up_in);
   return message.finish();
 }
 
@@ -67,8 +69,10 @@ bytes encode(const roll_answer& value) {
   return message.finish();
 }
 
-expected<register_generation, store_error> decode_register_generation(byte_view in) {
-  return decode<wire::Generation, register_generation>(in, read_generation);
+expected<entered_generation, store_error> decode_entered_generation(byte_view in) {
+  return decode<wire::Generation, entered_generation>(in, [](wire::Generation::Reader root) {
+    return entered_generation{read_generation(root), root.getGivenUpIn()};
+  });
 }
 
 expected<roll_call, store_error> decode_roll_call(byte_view in) {

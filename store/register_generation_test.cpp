@@ -75,12 +75,12 @@ TEST_CASE("the operator is told who has which store, and when each was begun") {
 
 TEST_CASE("a roll call and its answer are read as they were written") {
   const register_generation generation{2, "s2", "s1", 99};
-  CHECK(*decode_register_generation(encode(generation)) == generation);
+  CHECK(*decode_entered_generation(encode(entered_generation{generation, 1})) == entered_generation{generation, 1});
   for (const auto& call : {roll_call{}, roll_call{register_generation{}}, roll_call{generation, {1, 7}}})
     CHECK(*decode_roll_call(encode(call)) == call);
   for (const auto& answer : {roll_answer{}, roll_answer{generation}, roll_answer{generation, std::vector<slot_copy>{}},
                              roll_answer{generation, {{{7, 3, {2, 41}}}}, register_wish::external, true}})
     CHECK(*decode_roll_answer(encode(answer)) == answer);
-  CHECK_FALSE(decode_register_generation(encode(register_generation{most_generations + 1})));
+  CHECK_FALSE(decode_entered_generation(encode(entered_generation{{most_generations + 1}})));
   CHECK_FALSE(decode_roll_call(encode(roll_call{{}, std::vector<slot_id>(limits::slots + 1)})));
 }

@@ -61,7 +61,7 @@ caf::behavior engine_actor::make_behavior() {
       [this](messages::engine_stage& request) { stage(request.part); },
       [this](const messages::engine_install& request) { install(request); },
       [this](const messages::end_life& of) { return end_life(of.slot); },
-      [this](const messages::enter_generation& next) { return note(next.generation); },
+      [this](const messages::enter_generation& next) { return note(next.entered); },
       [this](const messages::erase_slot& gone) { return erase(gone.slot); },
       [this](runtime::tick_atom) {
         tick_armed_ = false;
@@ -185,9 +185,9 @@ caf::result<std::uint64_t> engine_actor::end_life(store::slot_id slot) {
   return *ended;
 }
 
-caf::result<caf::ok_atom> engine_actor::note(const store::register_generation& generation) {
+caf::result<caf::ok_atom> engine_actor::note(const store::entered_generation& entered) {
   backlog_->calm();
-  if (const auto done = engine_->note_generation(encode(generation)); !done)
+  if (const auto done = engine_->note_generation(encode(entered)); !done)
     return caf::make_error(caf::sec::runtime_error, done.error().message);
   return caf::ok_atom::value;
 }

@@ -42,7 +42,7 @@ private:
   void write_staged(store::slot_id slot);
   void install(const store_messages::engine_install& request);
   caf::result<std::uint64_t> end_life(store::slot_id slot);
-  caf::result<caf::ok_atom> note(const store::register_generation& generation);
+  caf::result<caf::ok_atom> note(const store::entered_generation& entered);
   caf::result<store_messages::slot_erased> erase(store::slot_id slot);
   void forget(store::slot_id slot);
   void flush();

@@ -105,7 +105,7 @@ caf::result<messages::loaded_slots> log_actor::load(const std::vector<store::slo
   if (!noted_generation)
     return refuse(noted_generation.error().message);
   if (!noted_generation->empty()) {
-    auto generation = store::decode_register_generation(*noted_generation);
+    auto generation = store::decode_entered_generation(*noted_generation);
     if (!generation)
       return refuse("which register this node had can't be read" + std::string{store::advice_to_wipe});
     out.generation = std::move(*generation);

@@ -223,7 +223,7 @@ struct loaded_slots {
   std::uint64_t incarnation = 0;
   /// By slot, where it is not 0: what engine::lives() says.
   std::map<store::slot_id, std::uint64_t> lives;
-  std::optional<store::register_generation> generation;
+  std::optional<store::entered_generation> generation;
 };
 // A slot leaves a disk in this order, so that a loss of power between two steps leaves a replica that is whole, or one
 // that nobody takes for it.
@@ -320,12 +320,12 @@ struct register_changed {
 
 /// Node to its register, once: what the disk has.
 struct generation_loaded {
-  std::optional<store::register_generation> generation;
+  std::optional<store::entered_generation> entered;
   bool has_copies = false;
 };
 /// Register to its node, and that to its engine and then its shards. An error where the disk has failed.
 struct enter_generation {
-  store::register_generation generation;
+  store::entered_generation entered;
   /// The disk has it already.
   bool is_saved = false;
 }; // → fenced; of the engine caf::ok_atom

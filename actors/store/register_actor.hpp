@@ -132,6 +132,8 @@ private:
   caf::actor_clock::time_point loaded_at_{};
   /// None: the disk is new, and no other node has said which.
   std::optional<store::register_generation> generation_;
+  /// As entered_generation has it.
+  std::uint32_t given_up_in_ = 0;
   /// How often one was entered: what was asked in another is void.
   std::uint64_t entries_ = 0;
   /// By slot, once it is entered: what replicas had then, or the latest epoch that they may have heard of since.

@@ -32,8 +32,9 @@ constexpr std::chrono::milliseconds shortest_pause{50}, longest_pause{1000};
 void register_actor::on_loaded(const messages::generation_loaded& loaded) {
   is_loaded_ = true;
   loaded_at_ = clock().now();
-  if (loaded.generation)
-    enter(*loaded.generation, true);
+  given_up_in_ = loaded.entered ? loaded.entered->given_up_in : 0;
+  if (loaded.entered)
+    enter(loaded.entered->generation, true);
   else if (loaded.has_copies) // a directory from before there were generations
     enter(first_generation());
   else
@@ -78,8 +79,8 @@ void register_actor::begin_store() {
   auto first = first_generation();
   first.store = store::make_store_id(std::chrono::system_clock::now(), random_bits());
   is_loaded_ = false;
-  request(node_, caf::infinite, messages::enter_generation{first})
-      .then([this, first](const messages::fenced&) { on_loaded({first}); },
+  request(node_, caf::infinite, messages::enter_generation{{first}})
+      .then([this, first](const messages::fenced&) { on_loaded({store::entered_generation{first}}); },
             [this](const caf::error& why) { note_error("no store can be begun: " + runtime::describe(why)); });
 }
 
@@ -111,6 +112,8 @@ void register_actor::enter(const store::register_generation& generation, bool is
     spdlog::warn("slots wait for generation {} of the register{}", generation.number,
                  generation.host.empty() ? ", in etcd" : ", at " + generation.host);
   generation_ = generation;
+  if (generation.given_up == transport_.node)
+    given_up_in_ = generation.number;
   is_lost_ = false;
   foreign_.clear();
   external_fault_.reset();
@@ -127,7 +130,7 @@ void register_actor::fence_replicas(bool is_saved) {
   copies_.reset();
   unregistered_.clear();
   unheld_.clear();
-  request(node_, caf::infinite, messages::enter_generation{*generation_, is_saved})
+  request(node_, caf::infinite, messages::enter_generation{{*generation_, given_up_in_}, is_saved})
       .then(
           [this, entry = ++entries_](const messages::fenced& replicas) {
             if (entry != entries_)
@@ -326,13 +329,7 @@ bool register_actor::wants_move() const noexcept {
 }
 
 bool register_actor::may_move() const {
-  if (!wants_move() || !copies_ || (external_ && external_fault_ != ""))
-    return false;
-  // The next generation would not know that these are to go.
-  const auto is_given_up = [this](const auto& copy) {
-    return copy.end.epoch != 0 && !generation_->has(copy.end.epoch);
-  };
-  return generation_->given_up != transport_.node || std::ranges::none_of(*copies_, is_given_up);
+  return wants_move() && (!external_ || external_fault_ == "");
 }
 
 /// All slots would stop for one that can't be used.

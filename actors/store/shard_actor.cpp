@@ -102,7 +102,7 @@ caf::behavior shard_actor::make_behavior() {
         take_if_held(done.slot, store::flushed_event{done.index, done.at});
       },
       [this](const messages::disk_failed& failed) { fail(failed.why); },
-      [this](const messages::enter_generation& next) { return fence(next.generation); },
+      [this](const messages::enter_generation& next) { return fence(next.entered); },
       [this](messages::register_answer& answer) { on_register_answer(answer); },
       [this](messages::register_outcome& outcome) {
         take_if_held(outcome.slot, store::register_set_event{std::move(outcome.what)});

@@ -154,7 +154,7 @@ private:
   [[nodiscard]] runtime::observatory& records() const;
 
   // shard_actor_generations.cpp
-  [[nodiscard]] caf::response_promise fence(const store::register_generation& generation);
+  [[nodiscard]] caf::response_promise fence(const store::entered_generation& entered);
   void answer_fences();
   void on_register_answer(store_messages::register_answer& answer);
 

@@ -10,7 +10,7 @@ namespace glocal::actors {
 
 namespace messages = store_messages;
 
-caf::response_promise shard_actor::fence(const store::register_generation& generation) {
+caf::response_promise shard_actor::fence(const store::entered_generation& entered) {
   for (const auto& slot : slots_) {
     if (!slot)
       continue;
@@ -18,7 +18,7 @@ caf::response_promise shard_actor::fence(const store::register_generation& gener
     slot->view = 0;
     slot->is_covered = false;
     const auto epoch = slot->replica.log().last().epoch;
-    slot->is_given_up = generation.given_up == around_.transport.node && epoch != 0 && !generation.has(epoch);
+    slot->is_given_up = epoch != 0 && store::generation_of(epoch) < entered.given_up_in;
   }
   auto promise = fences_.emplace_back(make_response_promise());
   answer_fences();

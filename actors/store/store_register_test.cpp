@@ -1,6 +1,6 @@
 // A register that loses what it said, or leaves its node: no row is lost, and no slot begins anew.
 
-#include "actors/store/resized_cluster_test.hpp"
+#include "actors/store/registered_cluster_test.hpp"
 
 #include <array>
 #include <cstdlib>
@@ -16,47 +16,6 @@ constexpr unsigned long register_stories = 2;
 #else
 constexpr unsigned long register_stories = 40;
 #endif
-
-struct registered_cluster : resized_cluster {
-  explicit registered_cluster(store_size first, register_kind where = register_kind::embedded,
-                              std::optional<std::uint64_t> seed = std::nullopt)
-      : resized_cluster{first, seed, where} {}
-
-  /// What all nodes that run say under `key`; REQUIREs that they agree.
-  [[nodiscard]] std::string agreed(const std::string& key) {
-    const auto all = states("store register", key);
-    INFO(key << ": " << Catch::Detail::stringify(all));
-    REQUIRE(std::ranges::count(all, all.front()) == std::ssize(all));
-    return all.front();
-  }
-  [[nodiscard]] int host() { return std::stoi(agreed("host").substr(1)); }
-  void replace_disks(int node, std::chrono::milliseconds takes) {
-    switch_off(node);
-    hosts.at(name_of(node)).wipe();
-    sim.advance(takes);
-    switch_on(node);
-  }
-  void restart_all() {
-    for (int node = size.first; node <= size.nodes; ++node)
-      switch_off(node);
-    for (int node = size.first; node <= size.nodes; ++node)
-      switch_on(node);
-  }
-  /// With the cluster file as it is now.
-  void reload(int node) {
-    switch_off(node);
-    switch_on(node);
-  }
-  /// Rows may be out of reach, but none is said not to be there, or to be as it was before.
-  void check_tells_no_lie() {
-    for (const auto& [key, value] : load.told)
-      user->execute({store::get_op{store::table::paths, key}}, [key = key, value = value](const auto& results) {
-        INFO(key);
-        CHECK((!results || (results->front().found && results->front().found->value == value)));
-      });
-    sim.advance(deadline + 1s);
-  }
-};
 
 /// All that a machine has on its disks.
 struct disk_image {
@@ -378,101 +337,6 @@ TEST_CASE("an embedded register does not move where that could lose rows, or wou
   cluster.sim.advance(5s);
   CHECK_THAT(cluster.ask_to({"s1"}).why, Contains(why));
   CHECK(cluster.agreed("generation") == "0");
-}
-
-TEST_CASE("the register goes to an external one when all nodes' files name that, and it can be used") {
-  registered_cluster cluster{{3, 3}};
-  cluster.is_embedded = false;
-  std::string obstacle;
-  SECTION("at once") {}
-  SECTION("when it answers") {
-    cluster.registers->unreachable = true;
-    obstacle = "does not answer";
-  }
-  SECTION("when another store's is erased from it") {
-    cluster.registers->current[0] = {1, {.epoch = 1, .primary = {}, .members = {}, .store = 7}};
-    obstacle = "has that of another store";
-  }
-  for (const int node : {3, 2, 1}) {
-    CHECK(cluster.host() == 1);
-    cluster.reload(node);
-    cluster.sim.advance(5s);
-    cluster.await_whole();
-    if (obstacle.empty())
-      CHECK(cluster.agreed("fault").empty()); // or who reloads one after the other would wait for ever
-  }
-  if (!obstacle.empty()) {
-    CHECK(cluster.host() == 1);
-    CHECK_THAT(cluster.state("store register", "fault"), Contains("stays at s1") && Contains(obstacle));
-    cluster.registers->unreachable = false;
-    cluster.registers->current.clear();
-  }
-  cluster.check_settles();
-  CHECK(cluster.agreed("host").empty());
-  CHECK(cluster.agreed("generation") == "1");
-  cluster.switch_off(1);
-  cluster.await_served();
-  cluster.load.check();
-}
-
-TEST_CASE("the register leaves an external one, dead or alive, only when no node's file names that") {
-  registered_cluster cluster{{3, 3}, register_kind::shared};
-  cluster.is_embedded = true;
-  cluster.reload(3);
-  cluster.sim.advance(10s);
-  CHECK(cluster.agreed("generation") == "0");
-  CHECK_THAT(Catch::Detail::stringify(cluster.states("store register", "fault")), Contains("s3 takes no part"));
-  for (int i = 0; i < 60; ++i)
-    cluster.load.write();
-  CHECK(cluster.load.unknown == 0);
-  cluster.registers->unreachable = GENERATE(false, true);
-  for (const int node : {1, 2})
-    cluster.reload(node);
-  cluster.check_settles();
-  CHECK(cluster.host() == 1);
-  CHECK(cluster.agreed("fault").empty());
-}
-
-TEST_CASE("what a node that was given up has committed alone is gone before the register moves on") {
-  registered_cluster cluster{{3, 3}};
-  const auto key = cluster.key_at("s1", store::table::user);
-  cluster.is_embedded = false;
-  for (const int node : {2, 3}) {
-    cluster.reload(node);
-    cluster.check_settles();
-  }
-  cluster.sim.network().partition({{"e1", "s1"}, {"s2", "s3"}});
-  CHECK_FALSE(cluster.op(store::put_op{store::table::user, key, "alone"}));
-  cluster.sim.advance(10s);
-  cluster.switch_off(1);
-  cluster.sim.advance(2s);
-  REQUIRE(cluster.take_register_from(1));
-  cluster.sim.advance(5s);
-  cluster.switch_on(1);
-  cluster.check_settles();
-  CHECK(cluster.agreed("host").empty());
-  REQUIRE(cluster.steer("s2", store_messages::rebalance_request{}).what == store_messages::steered::kind::done);
-  cluster.check_settles();
-  REQUIRE(cluster.primary_of(store::table::user, key) == "s1");
-  CHECK(cluster.value(store::table::user, key).empty());
-}
-
-TEST_CASE("a new store does not begin while the files differ on its register") {
-  registered_cluster cluster{{3, 3}};
-  for (const int node : {1, 2, 3}) {
-    cluster.switch_off(node);
-    cluster.hosts.at(resized_cluster::name_of(node)).wipe();
-  }
-  for (const int node : {1, 2, 3}) {
-    cluster.is_embedded = node != 3;
-    cluster.switch_on(node);
-  }
-  cluster.sim.advance(5s);
-  CHECK(cluster.agreed("generation").empty());
-  CHECK_THAT(cluster.state("store register", "fault"), Contains("have the same 'register'"));
-  cluster.is_embedded = true;
-  cluster.reload(3);
-  cluster.await_whole();
 }
 
 TEST_CASE("a client ends when the store has begun again with empty disks, and not when it only has restarted") {
