@@ -67,8 +67,10 @@ int wait_for_moves(const node::cluster_state& state, double timeout_s) {
     const auto health = ask_health(state);
     const bool answered = std::ranges::any_of(health.nodes, &node_health::reachable);
     quiet = answered && !health.is_moving() ? quiet + 1 : 0;
-    if (!health.placement_fault.empty()) {
-      complain(health.placement_fault);
+    const auto fault =
+        health.placement_fault.empty() && quiet == quiet_looks ? health.lack_of_nodes() : health.placement_fault;
+    if (!fault.empty()) {
+      complain(fault);
       return failed;
     }
     if (health.to_move != said && health.to_move > 0)

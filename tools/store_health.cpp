@@ -113,6 +113,14 @@ bool store_health::is_whole() const {
          std::ranges::all_of(nodes, &node_health::reachable);
 }
 
+std::string store_health::lack_of_nodes() const {
+  const auto drained = static_cast<std::uint64_t>(std::ranges::count_if(nodes, &node_health::drained));
+  if (drained == 0 || to_move > 0 || nodes.size() - drained >= copies)
+    return {};
+  return "no slot moves, as too few store nodes are not drained for " + std::to_string(copies) +
+         " copies: undo a drain, add a node, or lower store.replicas";
+}
+
 std::string store_health::headline() const {
   std::vector<std::string> gone, broken;
   for (const auto& node : nodes) {
@@ -157,9 +165,9 @@ std::string store_health::headline() const {
            " two copies in one failure domain";
   if (to_move > 0)
     out += "; " + std::to_string(to_move) + (to_move == 1 ? " slot has" : " slots have") + " to move";
-  for (const auto* fault : {&placement_fault, &register_fault})
-    if (!fault->empty())
-      out += "; " + *fault;
+  for (const auto& fault : {lack_of_nodes(), placement_fault, register_fault})
+    if (!fault.empty())
+      out += "; " + fault;
   return out;
 }
 

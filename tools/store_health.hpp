@@ -66,6 +66,8 @@ struct store_health {
   [[nodiscard]] bool is_available() const;
   [[nodiscard]] bool is_whole() const;
   [[nodiscard]] bool is_moving() const { return to_move > 0 || evening; }
+  /// Why no slot moves, where fewer nodes are not drained than it takes; else empty.
+  [[nodiscard]] std::string lack_of_nodes() const;
   /// One line for people.
   [[nodiscard]] std::string headline() const;
 };

@@ -93,6 +93,10 @@ TEST_CASE("drained nodes and moves are said") {
   CHECK(health.nodes[1].drained);
   CHECK(health.moving == std::vector<std::string>{"0", "1"});
   CHECK(to_json(health)["to_move"] == 3);
+
+  told["placement"]["to_move"] = 0;
+  CHECK_THAT(join_reports({{"a", told}, {"b", report({})}}).headline(), Catch::Contains("too few store nodes"));
+  CHECK(join_reports({{"a", told}, {"b", report({})}, {"c", nullptr}}).lack_of_nodes().empty());
 }
 
 TEST_CASE("of two that think they serve, the newer epoch is believed") {
