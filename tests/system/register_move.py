@@ -2,7 +2,6 @@
 
 import pathlib
 import sys
-import threading
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts" / "demo.d"))
 
@@ -10,25 +9,12 @@ from figure3 import CLUSTER, CONFIG, EDGES, GOOD, WebSites  # noqa: E402
 from lab import await_edges, edited, eventually, glocal, in_host, run_scenario, status_by_node  # noqa: E402
 from long_download import LongDownload  # noqa: E402
 from reload import is_served, reload  # noqa: E402
+from steady_writer import SteadyWriter  # noqa: E402
 
 STORES = ("store1", "store2", "store3")
 EMBEDDED = CONFIG.read_text()
 IN_ETCD = edited(EMBEDDED, [("store: {", "store: {register: {etcd: local}, ")])
 NOWHERE = edited(EMBEDDED, [("store: {", "store: {register: {etcd: 'http://10.255.0.21:9'}, ")])
-
-
-class Writer(threading.Thread):
-    def __init__(self):
-        super().__init__(daemon=True)
-        self.acknowledged, self.ends = set(), threading.Event()
-        self.start()
-
-    def run(self):
-        for number in range(1_000_000):
-            if glocal("put", "user", f"row-{number}.", "there", check=False).returncode == 0:
-                self.acknowledged.add(f"row-{number}.")
-            if self.ends.wait(0.02):
-                return
 
 
 def await_health(words):
@@ -46,7 +32,7 @@ def run(report, directory):
     glocal("up", file, timeout=120)
     await_edges(EDGES, "web")
     web.start()
-    download, writer = LongDownload(GOOD), Writer()
+    download, writer = LongDownload(GOOD), SteadyWriter()
 
     file.write_text(EMBEDDED)
     reload("store3", until_ready=False)
@@ -73,11 +59,7 @@ def run(report, directory):
     in_host("store1", "kill", "-CONT", pid)
     await_health("healthy: ")
 
-    writer.ends.set()
-    writer.join()
-    rows = glocal("scan", "user").stdout
-    lost = {key for key in writer.acknowledged if key not in rows}
-    report.check(writer.acknowledged and not lost, "no acknowledged write is lost", f"{len(lost)} of {len(writer.acknowledged)}")
+    writer.check_nothing_is_lost(report)
     report.check(eventually(lambda: is_served("subscriber"), "a new flow is served", 60), "new flows are served", "")
     arrived = download.finish()
     report.check(arrived == web.sha256, "one connection has outlived all of it", f"SHA-256 {arrived[:16]}")
