@@ -223,6 +223,23 @@ def check_exposure(report):
                  "over TCP: without a token this machine reads, with one who shows it reads and writes", str(found))
 
 
+def check_unnamed_store(report):
+    """REQUIRES: s3 has served no watch yet."""
+    first = Stream("s2", "table=user&key=named")
+    position = first.await_live()["id"]
+    answer("s1", "put", body={"table": "placement", "key": "slots", "value": "garbage"})
+    named, fresh = Stream("s3", f"table=user&key=named&from={position}"), Stream("s3", "table=user&key=named")
+    unnamed_id = fresh.await_live()["id"]
+    answer("s1", "put", body=row("named", "changed"))
+    eventually(fresh.changes, "the change comes")
+    report.check("." in position and "." not in unnamed_id and not named.events,
+                 "while a node can't read the store's name it serves new watches, and none that goes on in a named store", f"{position}, {unnamed_id}")
+    answer("s1", "erase", body={"table": "placement", "key": "slots"})  # it is written again
+    report.check(eventually(named.changes, "the change comes there, too")[0]["id"].endswith(position[position.index("."):]), "then that goes on", position)
+    for stream in (first, named, fresh):
+        stream.stop()
+
+
 def check_watch(report, file):
     one = Stream("s2", "table=user&key=count")
     many = Stream("s2", "table=user&prefix=w/")
@@ -443,6 +460,7 @@ def run(report, directory):
     check_leases(report)
     check_refusals(report)
     check_exposure(report)
+    check_unnamed_store(report)
     check_slow_clients(report)
     check_command_line(report, directory)
     check_watch(report, file)
