@@ -120,11 +120,11 @@ bool flow_file::header::is_of_this_format() const noexcept {
 struct flow_file::layout {
   std::size_t flow_records_at, path_records_at, bytes;
 
-  layout(std::size_t flows, std::size_t paths) noexcept
-      : flow_records_at{round_up(header_bytes + flows * sizeof(flow))},
-        path_records_at{round_up(flow_records_at + flows * sizeof(flow_record))}, bytes{round_up(
-                                                                                      path_records_at +
-                                                                                      paths * sizeof(path_record))} {}
+  layout(std::size_t flows, std::size_t paths) noexcept {
+    flow_records_at = round_up(header_bytes + flows * sizeof(flow));
+    path_records_at = round_up(flow_records_at + flows * sizeof(flow_record));
+    bytes = round_up(path_records_at + paths * sizeof(path_record));
+  }
 };
 
 std::string_view to_string(cold_start why) noexcept {

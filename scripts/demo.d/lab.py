@@ -129,6 +129,10 @@ def status_by_node():
     return {node["node"]: node for node in json.loads(shown.stdout)["nodes"]}
 
 
+def has_service(edge, service):
+    return service in status_by_node()[edge]["edge"]["services"]
+
+
 def await_edges(edges, service, deadline_s=30):
     """Until every edge is ready and runs the service: watches live, instances healthy, rules in the switch."""
     deadline = time.monotonic() + deadline_s

@@ -8,7 +8,7 @@ import sys
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts" / "demo.d"))
 
 from figure3 import CLUSTER, CONFIG, EDGES, GOOD, WebSites  # noqa: E402
-from lab import await_edges, eventually, glocal, in_host, run_directory, run_scenario, status_by_node  # noqa: E402
+from lab import await_edges, eventually, glocal, has_service, in_host, run_directory, run_scenario, status_by_node  # noqa: E402
 from long_download import LongDownload  # noqa: E402
 
 STORES = ("store1", "store2", "store3")
@@ -31,10 +31,6 @@ def is_served():
 
 def keys_of(table):
     return {json.loads(line)["key"] for line in glocal("scan", table, "-o", "json", check=False).stdout.splitlines()}
-
-
-def has_service(edge):
-    return "web" in status_by_node()[edge]["edge"]["services"]
 
 
 def has_row():
@@ -70,7 +66,7 @@ def run(report, directory):
     report.check(eventually(is_served, "a new flow is served", 60), "edges that ran all the while serve new flows with it", "")
     eventually(lambda: keys_of("mappings") >= mappings, "edges publish their hosts again", 60)
     glocal("service", "rm", "web")
-    eventually(lambda: not any(has_service(edge) for edge in EDGES), "edges hear that the service is gone", 60)
+    eventually(lambda: not any(has_service(edge, "web") for edge in EDGES), "edges hear that the service is gone", 60)
     report.check(len(mappings) > 0, "they publish their rows again, and hear of changes", f"{len(mappings)} mappings")
     glocal("store", "restore", backup, "--overwrite")
     report.check(has_row(), "a backup brings the row back", "")

@@ -10,7 +10,7 @@ import sys
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts" / "demo.d"))
 
 from figure3 import CLUSTER, CONFIG, EDGES, GOOD, WebSites  # noqa: E402
-from lab import await_edges, eventually, glocal, glocal_json, in_host, run_directory, run_scenario, status_by_node  # noqa: E402
+from lab import await_edges, eventually, glocal, glocal_json, has_service, in_host, run_directory, run_scenario  # noqa: E402
 from reload import reload  # noqa: E402
 
 STORES = ("store1", "store2", "store3")
@@ -45,10 +45,6 @@ def restore_etcd(commands, snapshot, token):
         kept = ("--name", "--data-dir", "--initial-cluster", "--initial-cluster-token", "--initial-advertise-peer-urls")
         in_host(name, "etcdctl", "snapshot", "restore", snapshot, *(f"{key}={options[key]}" for key in kept))
         in_host(name, "sh", "-c", '"$@" >/dev/null 2>&1 &', "sh", *command)
-
-
-def has_service(edge):
-    return "web" in status_by_node()[edge]["edge"]["services"]
 
 
 def run(report, directory):
@@ -96,10 +92,10 @@ def run(report, directory):
                  f"exit {put.returncode}")
 
     glocal("service", "rm", "web")
-    eventually(lambda: not any(has_service(edge) for edge in EDGES), "edges hear that the service is gone", 60)
+    eventually(lambda: not any(has_service(edge, "web") for edge in EDGES), "edges hear that the service is gone", 60)
     restore_etcd(commands, snapshot, CLUSTER)
     eventually(lambda: "hello" in glocal("get", "user", "greeting", check=False).stdout, "etcd is as it was", 60)
-    report.check(eventually(lambda: all(has_service(edge) for edge in EDGES), "edges have the service again", 60),
+    report.check(eventually(lambda: all(has_service(edge, "web") for edge in EDGES), "edges have the service again", 60),
                  "nodes that ran all the while notice that etcd was set back to a snapshot", "")
     report.check(eventually(lambda: fetch() == 0, "a new flow is served", 60), "and serve new flows", "curl exit 0")
 
