@@ -1,4 +1,5 @@
 #include "base/descriptor.hpp"
+#include "store/log_disk.hpp"
 #include "store/memory_engine.hpp"
 #include "store/rocksdb_engine.hpp"
 #include "store/rocksdb_engine_syncs_test.hpp"
@@ -488,4 +489,14 @@ TEST_CASE("a directory that can't be made is refused with a reason") {
   const auto opened = open_rocksdb("/proc/no/such/place", {"c", 256});
   REQUIRE_FALSE(opened);
   CHECK_THAT(opened.error().message, Catch::Contains("/proc/no/such/place"));
+}
+
+TEST_CASE("a segment of the log beside it is made with few syncs where each takes long") {
+  const temporary_directory directory;
+  const auto files = open_log_directory(directory.path());
+  REQUIRE(files);
+  constexpr std::size_t size = std::size_t{16} << 20;
+  REQUIRE((*files)->create("segment.slow", size));
+  CHECK(std::filesystem::file_size(directory.path() / "segment.slow") == size);
+  CHECK((slow_syncs > 0 && slow_syncs <= 10));
 }

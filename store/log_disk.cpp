@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <chrono>
 #include <cstdlib>
 #include <cstring>
 #include <map>
@@ -26,6 +27,10 @@ constexpr std::size_t part_bytes = std::size_t{1} << 20;
 /// Of the zeros that a new segment is filled with. Who syncs the log meanwhile waits 1.5 ms, and 5 at most; with 1 MiB
 /// at a time 6 and 10.
 constexpr std::size_t zeros_bytes = std::size_t{128} << 10;
+/// Where even the fastest of so many syncs is slow, it is not for its bytes: the next ones are for as many pieces as
+/// a disk writes in that time. With one for each, syncs of 100 ms let a log grow by 1.3 MB a second.
+constexpr std::size_t trial_syncs = 3;
+constexpr std::chrono::milliseconds time_of_a_piece{1};
 
 constexpr std::size_t block_of(std::size_t offset) {
   return offset / block_bytes * block_bytes;
@@ -98,13 +103,23 @@ expected<void, log_failure> make_file(const std::filesystem::path& file, std::si
   if (size % block_bytes == 0)
     (void)pass_cache(fd.get());
   const blocks zeros{zeros_bytes};
+  using clock = std::chrono::steady_clock;
+  auto fastest = clock::duration::max();
+  std::size_t syncs = 0;
+  std::int64_t unsynced = 0;
   for (std::size_t done = 0; done < size;) {
     const auto part = std::min(zeros_bytes, size - done);
     if (auto written = write_all(fd.get(), file, done, {zeros.data(), part}); !written)
       return written;
+    done += part;
+    if (done < size && syncs >= trial_syncs && ++unsynced < fastest / time_of_a_piece)
+      continue;
+    const auto begun = clock::now();
     if (::fdatasync(fd.get()) != 0)
       return unexpected{failure(file, "sync", errno)};
-    done += part;
+    fastest = std::min(fastest, clock::now() - begun);
+    ++syncs;
+    unsynced = 0;
   }
   return {};
 }

@@ -2,6 +2,7 @@
 // What a loss of power leaves of RocksDB's own log. For one file of a test program: it takes the place of libc's
 // fdatasync, to see what was synced.
 
+#include <atomic>
 #include <filesystem>
 #include <map>
 #include <mutex>
@@ -15,6 +16,8 @@ namespace glocal::store {
 inline std::mutex synced_mutex;
 /// By path: how large a file was when it was last synced.
 inline std::map<std::filesystem::path, std::uintmax_t> synced_bytes;
+/// Of files named *.slow, as on a disk that is far away: each of their syncs takes 20 ms more.
+inline std::atomic<std::size_t> slow_syncs{0};
 
 /// Copies an engine's directory, and of its log files what was synced.
 inline void copy_as_synced(const std::filesystem::path& from, const std::filesystem::path& to) {
@@ -41,6 +44,10 @@ extern "C" int fdatasync(int file) {
   if (struct stat now{}; path.extension() == ".log" && ::fstat(file, &now) == 0) {
     const std::lock_guard lock{glocal::store::synced_mutex};
     glocal::store::synced_bytes[path] = static_cast<std::uintmax_t>(now.st_size);
+  }
+  if (path.extension() == ".slow") {
+    ++glocal::store::slow_syncs;
+    ::usleep(20'000); // the fault itself: nothing is waited for
   }
   return static_cast<int>(::syscall(SYS_fdatasync, file));
 }
