@@ -16,8 +16,9 @@ namespace {
 /// A view is one row of its slot, its version the slot's revision.
 constexpr auto row_table = store::table::catalogue;
 const std::string row_key = "view";
-/// Longer than a sync, shorter than a fail-over.
-constexpr std::chrono::milliseconds answer_time{500};
+/// A read is answered from memory, and soon asked again. A change waits for the sync under way and for its own, and
+/// nobody becomes primary who has not heard the answer: with 0.5 s for it, a disk that took 0.4 stopped all slots.
+constexpr std::chrono::milliseconds read_time{500}, change_time{4000};
 
 store::slot_write write_of(store::slot_id slot, const store::register_value& value) {
   const auto encoded = store::encode(store::set_outcome{store::set_outcome::kind::done, value});
@@ -47,7 +48,7 @@ private:
   void ask(const store::register_request& what, set_callback done) {
     const auto answered = std::make_shared<set_callback>(std::move(done));
     runtime::request(&owner_, via_, {host_(), std::string{register_server_name}},
-                     frame(frame_kind::register_request, what), answer_time)
+                     frame(frame_kind::register_request, what), what.wanted ? change_time : read_time)
         .then(
             [answered](const runtime::wire_message& reply) {
               const auto outcome = store::decode_register_reply(reply.view());

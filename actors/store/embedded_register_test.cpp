@@ -96,6 +96,21 @@ TEST_CASE_METHOD(register_fixture, "changes that come together share a sync, and
   CHECK(ask({1})->now == store::register_value{2, {2, b, {b}}});
 }
 
+TEST_CASE_METHOD(register_fixture, "a change is waited for while the register's disk takes seconds") {
+  simulation.network().set_faults([](const runtime::frame_event& sent) {
+    return runtime::frame_verdict{.delay = std::chrono::seconds{sent.reply ? 3 : 0}};
+  });
+  std::unique_ptr<store::config_register> way;
+  std::optional<outcome_kind> said;
+  simulation.system().spawn([&](caf::event_based_actor* self) {
+    way = embedded_register(*self, e1, [] { return "s1"; });
+    way->compare_and_set(0, 0, {1, a, {a}}, [&](const store::set_outcome& outcome) { said = outcome.what; });
+  });
+  simulation.run();
+  simulation.advance(std::chrono::seconds{10});
+  CHECK(said == outcome_kind::done);
+}
+
 TEST_CASE_METHOD(register_fixture, "an embedded register whose disk fails says that it does not know") {
   disk->broken = true;
   CHECK(ask({2, 0, store::slot_view{1, a, {a}}})->what == outcome_kind::unknown);
