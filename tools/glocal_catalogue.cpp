@@ -135,6 +135,8 @@ int order(const instance_options& options, const std::string& target, json body,
   const auto answer = ask(options.how, target, body, code);
   if (!answer)
     return code;
+  if (const auto warning = said_text(at(*answer, {"warning"})); !warning.empty())
+    complain(warning);
   if (options.wait)
     code = wait_until(options, is_done);
   else

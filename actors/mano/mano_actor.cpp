@@ -220,23 +220,24 @@ bool mano_actor::is_quiet(const known_instance& of) const {
   const auto last = std::max(of.changed_at, known == nullptr ? time_point{} : known->used_at);
   if (clock().now() - last < quiet_report_time)
     return false;
-  if (const auto* vnf_class = find_class(of.row.vnf_class); vnf_class == nullptr || vnf_class->stateful) {
-    const bool has_never_run = of.row.recipe == 0;
-    return known != nullptr ? known->status.flows == 0
-                            : has_never_run || clock().now() - of.report_due >= settings_.report_patience;
-  }
-  return std::none_of(paths_.begin(), paths_.end(), [&](const auto& entry) {
-    const auto& chain = entry.second.instances;
-    return std::find(chain.begin(), chain.end(), of.row.name) != chain.end();
-  });
+  const bool has_never_run = of.row.recipe == 0;
+  const bool has_no_flows = known != nullptr
+                                ? known->status.flows == 0
+                                : has_never_run || clock().now() - of.report_due >= settings_.report_patience;
+  if (const auto* vnf_class = find_class(of.row.vnf_class); vnf_class == nullptr || vnf_class->stateful)
+    return has_no_flows;
+  const bool is_on_no_path = std::ranges::none_of(
+      paths_, [&](const auto& entry) { return std::ranges::count(entry.second.instances, of.row.name) > 0; });
+  // Paths can't go round the last of its class.
+  return is_on_no_path || (has_no_flows && !has_successor(of));
 }
 
-bool mano_actor::is_needed(const known_instance& of) const {
-  return flows_of(of.row.name) > 0 && std::ranges::none_of(instances_, [&](const auto& each) {
-           const auto& other = each.second.row;
-           return other.vnf_class == of.row.vnf_class && !is_away(other.node, settings_.node_patience) &&
-                  (other.takes_flows() || other.phase == instance_phase::starting);
-         });
+bool mano_actor::has_successor(const known_instance& of) const {
+  return std::ranges::any_of(instances_, [&](const auto& each) {
+    const auto& other = each.second.row;
+    return other.vnf_class == of.row.vnf_class && !is_away(other.node, settings_.node_patience) &&
+           (other.takes_flows() || other.phase == instance_phase::starting);
+  });
 }
 
 bool mano_actor::is_replaceable(const known_instance& of) const {
@@ -260,6 +261,11 @@ bool mano_actor::is_dead(const known_instance& of) const {
              settings_.heal_after * (1u << std::min(of.heals, most_patience));
 }
 
+bool mano_actor::is_lost(const known_instance& of) const {
+  return is_away(of.row.node, settings_.node_patience) && seen(of.row.name) == nullptr &&
+         clock().now() - of.report_due >= settings_.report_patience;
+}
+
 bool mano_actor::is_overdue(const known_instance& of) const {
   const auto* vnf_class = of.row.takes_flows() ? nullptr : find_class(of.row.vnf_class);
   return vnf_class != nullptr && vnf_class->drain_timeout.count() > 0 &&
@@ -271,7 +277,7 @@ mano::instance_view mano_actor::view_of(const known_instance& of) const {
   mano::instance_view out;
   out.is_dead = is_dead(of);
   out.is_overdue = is_overdue(of);
-  out.is_needed = of.row.phase == instance_phase::replacing && is_needed(of);
+  out.is_needed = of.row.phase == instance_phase::replacing && flows_of(of.row.name) > 0 && !has_successor(of);
   if (!of.row.takes_flows())
     out.is_quiet = is_quiet(of);
   else if (const auto* vnf_class = find_class(of.row.vnf_class);

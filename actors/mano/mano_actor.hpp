@@ -111,10 +111,12 @@ private:
   [[nodiscard]] bool is_removed(const std::string& node) const;
   [[nodiscard]] mano::instance_view view_of(const known_instance& of) const;
   [[nodiscard]] bool is_dead(const known_instance& of) const;
+  /// Its edge answers nobody, and has not for long: what it kept is gone, as far as anybody can tell.
+  [[nodiscard]] bool is_lost(const known_instance& of) const;
   [[nodiscard]] bool is_quiet(const known_instance& of) const;
   [[nodiscard]] bool is_overdue(const known_instance& of) const;
-  /// It has flows, and no other one of its class would take new ones.
-  [[nodiscard]] bool is_needed(const known_instance& of) const;
+  /// Another one of its class takes new flows, or is about to. REQUIRES: this one does not.
+  [[nodiscard]] bool has_successor(const known_instance& of) const;
   /// Another one takes its flows, and none is being made anew.
   [[nodiscard]] bool is_replaceable(const known_instance& of) const;
   [[nodiscard]] const seen_instance* seen(const std::string& instance) const;

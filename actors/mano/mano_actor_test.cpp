@@ -119,6 +119,23 @@ TEST_CASE("an instance of a stateless class is drained: no new flows, and its pa
   CHECK(world.candidates("firewall") == names{"fw-1", "fw-2"});
 }
 
+TEST_CASE("the last instance of a stateless class is drained when its last flow has ended, though paths have it") {
+  mano_world world;
+  auto settings = two_optimisers();
+  settings.instances.pop_back();
+  (void)world.add_mano("a", settings);
+  world.pass(4s);
+  auto& flows = world.edges.at("dc1").fast_path.counters->ports[9].flows_now;
+  flows.set(1);
+  world.put_path(0x10, {"fw-1"});
+  world.edit("fw-1", [](auto& row) { row.phase = model::instance_phase::draining; });
+  world.pass(60s);
+  CHECK(world.instance("fw-1").phase == model::instance_phase::draining);
+  flows.set(0);
+  world.pass(5s);
+  CHECK(world.instance("fw-1").phase == model::instance_phase::drained);
+}
+
 TEST_CASE("an instance of a stateful class is drained when its last flow has ended") {
   mano_world world;
   (void)world.add_mano("a", two_firewalls());
@@ -207,6 +224,46 @@ TEST_CASE("an instance moves with its state; its old place sends on and ends whe
   CHECK_FALSE(dc1.fast_path.all<dataplane::set_path>().back().path.hops[0].has_moved_away());
   CHECK(world.instance("fw-1").former_nodes.empty());
   CHECK(world.candidates("firewall") == names{"fw-1", "fw-2"});
+}
+
+TEST_CASE("an instance moves away from an edge that is gone, whichever MANO is asked") {
+  mano_world world;
+  auto settings = GENERATE(two_firewalls(), two_optimisers());
+  if (GENERATE(false, true))
+    settings.classes[0].transfer = {"take", "give"};
+  const auto first = world.add_mano("a", settings);
+  world.pass(4s);
+  (void)world.add_mano("b", settings);
+  world.simulation.network().partition({{"dc1"}, {"a", "b", "s1", "dc2"}});
+  if (GENERATE(false, true))
+    caf::anon_send_exit(first, caf::exit_reason::kill);
+  world.pass(10s);
+  world.edit("fw-1", [](auto& row) { row.next_node = "dc2"; });
+  world.pass(60s);
+  CHECK(world.instance("fw-1").node == "dc2");
+  CHECK(world.candidates("firewall") == names{"fw-1", "fw-2"});
+  world.simulation.network().heal();
+  world.pass(20s);
+  CHECK_FALSE(world.edges.at("dc1").driver->running.contains("fw-1"));
+  CHECK(world.candidates("firewall") == names{"fw-1", "fw-2"});
+}
+
+TEST_CASE("an instance does not move without its state while its edge may still have that") {
+  mano_world world;
+  auto settings = two_firewalls();
+  settings.classes[0].transfer = {"take", "give"};
+  (void)world.add_mano("a", settings);
+  world.pass(4s);
+  world.edges.at("dc1").driver->states["fw-1"] = "connections";
+  // It reports, and only the MANO does not reach it; or it is silent for a short time.
+  const bool reports = GENERATE(true, false);
+  world.simulation.network().partition({{"dc1"}, reports ? names{"a"} : names{"a", "s1"}});
+  world.edit("fw-1", [](auto& row) { row.next_node = "dc2"; });
+  world.pass(reports ? 120s : 30s);
+  REQUIRE(world.instance("fw-1").node == "dc1");
+  world.simulation.network().heal();
+  world.pass(20s);
+  CHECK(world.edges.at("dc2").driver->states["fw-1"] == "connections");
 }
 
 TEST_CASE("an instance its monitor calls dead is made anew") {

@@ -30,8 +30,11 @@ void mano_actor::advance(known_instance& instance) {
       instance.row.phase != instance_phase::ending)
     return give_up(instance);
   const auto* vnf_class = find_class(instance.row.vnf_class);
+  // An edge that is away confirms nothing, and need not for what is to go from it.
+  const bool is_evacuated = away_since_.contains(instance.row.node) &&
+                            (!instance.row.next_node.empty() || instance.row.phase == instance_phase::draining);
   if (!instance.is_confirmed && instance.row.phase != instance_phase::starting && !mano::is_leaving(instance.row) &&
-      vnf_class != nullptr) {
+      !is_evacuated && vnf_class != nullptr) {
     instance.is_busy = true;
     return start_at(instance.row.node, instance.row, {},
                     [this, name = instance.row.name](const model::lifecycle_reply& reply) {
@@ -98,7 +101,7 @@ void mano_actor::move(const known_instance& instance, const mano::step& step) {
   const auto name = instance.row.name, from = instance.row.node;
   const auto version = instance.version;
   const auto* vnf_class = find_class(instance.row.vnf_class);
-  const auto transfer = vnf_class == nullptr ? model::state_transfer{} : vnf_class->transfer;
+  const auto transfer = vnf_class == nullptr || is_lost(instance) ? model::state_transfer{} : vnf_class->transfer;
   const auto start = [this, name, from, version, transfer, next = *step.then](const model::lifecycle_reply& taken) {
     start_at(next.node, next, taken, [=, this](const model::lifecycle_reply& reply) {
       if (!reply.done)

@@ -71,12 +71,17 @@ void move(model::vnf_instance& row, const model::vnf_class* of, const std::strin
   row.next_node = to;
 }
 
+/// Whether new flows find an instance of its class without this one.
+bool has_stand_in(const model::vnf_instance& row, const model::vnf_class& of, const catalogue& now) {
+  return of.scale || std::ranges::any_of(now.instances, [&](const model::vnf_instance& other) {
+           return other.vnf_class == row.vnf_class && other.name != row.name && other.takes_flows() &&
+                  (other.next_node.empty() || !mano::is_drained_to_move(of));
+         });
+}
+
 /// One that is drained before it moves takes no new flows until its last has ended, which may be never.
 void require_stand_in(const model::vnf_instance& row, const model::vnf_class& of, const catalogue& now) {
-  const auto stands_in = [&](const model::vnf_instance& other) {
-    return other.vnf_class == row.vnf_class && other.name != row.name && other.takes_flows() && other.next_node.empty();
-  };
-  if (mano::is_drained_to_move(of) && row.takes_flows() && !of.scale && std::ranges::none_of(now.instances, stands_in))
+  if (mano::is_drained_to_move(of) && row.takes_flows() && !has_stand_in(row, of, now))
     throw api_refusal{409, "'" + row.name + "' is drained before it moves, as its class has no 'transfer', and no " +
                                "other instance would take new flows; start one, or drain this one first"};
 }
@@ -175,7 +180,10 @@ private:
     return class_named(instance.vnf_class, now);
   }
   static api_answer answer(const model::vnf_instance& row, const catalogue& now) {
-    const ordered_json out{{"instance", row.name}, {"phase", to_string(row.phase)}, {"mano", now.active_mano}};
+    ordered_json out{{"instance", row.name}, {"phase", to_string(row.phase)}, {"mano", now.active_mano}};
+    if (const auto* of = class_of(row, now);
+        of != nullptr && !row.takes_flows() && row.phase != instance_phase::starting && !has_stand_in(row, *of, now))
+      out["warning"] = "no other instance of '" + of->name + "' takes flows: new ones that need the class find none";
     return {200, out.dump()};
   }
 

@@ -186,6 +186,10 @@ def check_drain_and_end(report):
     report.check(drained.returncode == 0 and after - before < 200, "a drained instance gets no packets but its edge's", f"+{after - before}")
     report.check(ended.returncode == 0 and left == ["opt-1"], "an instance ends for good", f"exit {ended.returncode}, left: {left}")
     requests.check(report, "while one optimiser was drained and the other ended")
+    last = glocal("vnf", "drain", "opt-1", "--no-wait")
+    glocal("vnf", "drain", "opt-1", "--undo")
+    warned = ["no other instance" in each.stderr for each in (drained, ended, last)]
+    report.check(warned == [False, False, True], "who drains the last instance of a class is told so", last.stderr.strip())
 
 
 def run(report, directory):
