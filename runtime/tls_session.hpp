@@ -13,8 +13,7 @@
 //   session.send(message, out);                                      // once established()
 //
 // Both sides show a certificate that the cluster's authority signed, but for the clients of a `server_of_anybody`.
-// Which node it belongs to is for the caller to ask
-// (`certifies`) as soon as the peer has said who it claims to be.
+// Which node it belongs to is for the caller to ask (`certifies`) as soon as the peer has said who it claims to be.
 // Memory: OpenSSL's buffers, about 35 KiB while records are under way; a peer that is not established makes `out` grow
 // by one flight, about 2 KiB. Threading: one thread at a time; sessions of one context are independent of each other.
 
