@@ -224,6 +224,8 @@ struct store_settings {
   std::uint32_t memory_mib = 0;
   /// Of memory that each store node takes when it starts. Unless it is 0, the log has its spare segments then, too.
   std::uint32_t reserve_mib = 0;
+  /// Slots go on without a node whose syncs often take so long; 0: they wait for it.
+  std::chrono::milliseconds slow_sync{100};
 };
 
 /// Where the etcds of `etcd_local` listen, at their nodes' control addresses.

@@ -59,7 +59,9 @@ public:
 
   void load(const value& v, store_settings& out) {
     if (!keys(v, "store",
-              {"slots", "lease_ttl", "replicas", "register", "cache", "memory_mib", "reserve_mib", "backend"}, {}))
+              {"slots", "lease_ttl", "replicas", "register", "cache", "memory_mib", "reserve_mib", "slow_sync",
+               "backend"},
+              {}))
       return;
     with(v, "slots", [&](auto& e) { number(e, "slots", 1, store::limits::slots, out.slots); });
     with(v, "lease_ttl", [&](auto& e) { duration(e, "lease_ttl", 1s, 1h, out.lease_ttl); });
@@ -73,6 +75,12 @@ public:
     with(v, "cache", [&](auto& e) { cache(e, out); });
     with(v, "memory_mib", [&](auto& e) { number(e, "memory_mib", least_memory_mib, most_memory_mib, out.memory_mib); });
     with(v, "reserve_mib", [&](auto& e) { number(e, "reserve_mib", 0, most_memory_mib, out.reserve_mib); });
+    with(v, "slow_sync", [&](auto& e) {
+      if (e.what == kind::scalar && e.text == "off")
+        out.slow_sync = {};
+      else
+        duration(e, "slow_sync", 10ms, 10s, out.slow_sync);
+    });
     with(v, "backend", [&](auto& e) { backend(v, e, out); });
   }
 
@@ -98,7 +106,7 @@ private:
       report_.error(v, "unknown backend " + quoted(v.text), std::string{backend_help});
       return;
     }
-    for (const std::string_view key : {"slots", "replicas", "register", "memory_mib", "reserve_mib"})
+    for (const std::string_view key : {"slots", "replicas", "register", "memory_mib", "reserve_mib", "slow_sync"})
       with(section, key, [&](auto& e) {
         report_.error(e, "'" + std::string{key} + "' says how store nodes keep the state, and the backend is etcd",
                       "remove '" + std::string{key} + "', or the backend");

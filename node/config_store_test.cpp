@@ -118,6 +118,12 @@ TEST_CASE("a store node's memory has a size, or is a share of its machine's") {
   CHECK(load(with_store("{reserve_mib: 1024}")).store.reserve_mib == 1024);
 }
 
+TEST_CASE("a sync is slow from some time on, or never") {
+  CHECK(load(with_store("{}")).store.slow_sync.count() == 100);
+  CHECK(load(with_store("{slow_sync: 20ms}")).store.slow_sync.count() == 20);
+  CHECK(load(with_store("{slow_sync: off}")).store.slow_sync.count() == 0);
+}
+
 TEST_CASE("store nodes may say what fails together with them") {
   auto text = with_store("{}");
   CHECK(load(text).find_node("s1")->failure_domain.empty());
@@ -171,6 +177,7 @@ TEST_CASE("what is wrong with the store is reported where it is, with what to do
        "remove 'memory_mib'"},
       {"a reserve of etcd's", with_store("{backend: etcd, reserve_mib: 64}"), "4:37", "'reserve_mib' says how",
        "remove 'reserve_mib'"},
+      {"any sync is slow", with_store("{slow_sync: 1ms}"), "4:20", "10ms to 10s, not '1ms'", "at least 10ms"},
       {"a store without memory", with_store("{memory_mib: 8}"), "4:21", "64 to 16777216, not 8", "at least 64"},
       {"an unknown cache", with_store("{cache: huge}"), "4:16", "unknown cache 'huge'", "write off, or {entries:"},
       {"a cache of nothing", with_store("{cache: {entries: 0}}"), "4:26", "1 to 16777216, not 0", "at least 1"},

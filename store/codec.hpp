@@ -38,6 +38,7 @@ enum class frame_kind : std::uint16_t {
   watch_taken = 0x0111,
   roll_call = 0x0112,
   roll_answer = 0x0113,
+  slow_disk = 0x0114,
 };
 
 using batch_reply = expected<std::vector<op_result>, store_error>;

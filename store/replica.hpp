@@ -195,6 +195,7 @@ private:
   void on(register_changed_event& event);
   void on(register_replaced_event&);
   void on(placement_event& event);
+  void on(slow_disks_event& event) { slow_disks_ = std::move(event.nodes); }
   void on(spare_time_event&);
   void on(replica_message& message);
   [[nodiscard]] duration next_due() const;
@@ -221,7 +222,10 @@ private:
   void consider_change();
   /// Its own disk has made no progress for as long as a member is given.
   [[nodiscard]] bool is_stalled() const noexcept { return !writes_.empty() && since(wrote_) >= options_.drop_after; }
-  bool resign(slot_view& wanted) const;
+  [[nodiscard]] std::vector<member> members_ahead() const;
+  void resign(const std::vector<member>& able);
+  [[nodiscard]] bool has_slow_disk(const member& who) const;
+  [[nodiscard]] std::vector<member> stand_ins() const;
   void excuse_members();
   void drop_members(slot_view& wanted) const;
   [[nodiscard]] bool should_hold(const node_name& node) const;
@@ -266,7 +270,7 @@ private:
   void send_snapshot(const member& who, peer& to);
   void on(part_read_event& event);
   void handle(const member& from, snapshot_reply& reply);
-  bool add_learner(slot_view& wanted);
+  bool add_learner(slot_view& wanted, bool spares_slow_disks);
 
   // replica_backup.cpp
   void tick_follower();
@@ -379,6 +383,7 @@ private:
   std::optional<member> leader_;
   std::optional<change> change_;
   placement_event placement_{{}, false, false};
+  std::vector<node_name> slow_disks_;
 
   const replica_options options_;
   const std::shared_ptr<epoch_count> epochs_;

@@ -181,7 +181,7 @@ void replica::handle(const member& from, snapshot_reply& reply) {
     send_snapshot(from, to);
 }
 
-bool replica::add_learner(slot_view& wanted) {
+bool replica::add_learner(slot_view& wanted, bool spares_slow_disks) {
   // Before the no-op has committed, commit_ may be behind what the primary before acknowledged, and a learner that has
   // it all by our count would lack that (rule 5).
   if (commit_ < noop_ && holds(rule::joiner_after_noop))
@@ -189,7 +189,8 @@ bool replica::add_learner(slot_view& wanted) {
   for (auto& [who, known] : peers_) {
     // What drop_members asks, too: else one that was here before is let in and dropped by turns.
     const bool reachable = since(known.heard) < 3 * options_.heartbeat && since(known.progressed) < options_.drop_after;
-    if (view_->view.has(who) || known.replaced || !reachable || !should_hold(who.node))
+    if (view_->view.has(who) || known.replaced || !reachable || !should_hold(who.node) ||
+        (spares_slow_disks && has_slow_disk(who)))
       continue;
     if (known.match < commit_) {
       // One that is further away than the members would never have all of a slot that is written all the time.

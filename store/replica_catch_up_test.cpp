@@ -262,6 +262,30 @@ TEST_CASE("a replica whose disk hangs is sent no more entries once it is left ou
   CHECK(c.table().entry_count() == 51);
 }
 
+TEST_CASE("a replica whose slow disk does not keep up is sent no more than its primary keeps, and the rest later") {
+  group subject{3, short_memory()};
+  subject.place({"a", "b", "c"});
+  subject.run(2s);
+  subject.feed("a", slow_disks_event{{"c"}});
+  subject.run(5s);
+  subject.slow = {"c"};
+  const auto& c = *subject.replicas.at("c");
+  auto written = subject.last_writes.at("c");
+  for (int i = 0; i < 200; ++i) {
+    REQUIRE(subject.ask("a", put("k" + std::to_string(i), "value")) != nullptr);
+    subject.run(20ms);
+    if (i % 10 == 0 && written < subject.last_writes.at("c"))
+      subject.feed("c", written_event{++written});
+    REQUIRE(c.log().last().index - c.durable_index() < 30);
+  }
+  subject.slow = {};
+  subject.feed("c", written_event{subject.last_writes.at("c")});
+  subject.feed("a", slow_disks_event{});
+  subject.run(40s);
+  CHECK(members(subject) == 3);
+  CHECK(subject.replicas.at("c")->table().entry_count() == 200);
+}
+
 TEST_CASE("leases are spread over the parts of a snapshot, as rows are") {
   group subject{3, short_memory()};
   leave_c_behind(subject);

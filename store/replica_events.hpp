@@ -122,13 +122,17 @@ struct placement_event {
   /// One copy is all that it shall have, or had before the move under way: that one acknowledges, whatever min_isr.
   bool is_single = false;
 };
+/// The nodes whose disks answer, but late; any others are well. The slot goes on without them while it can.
+struct slow_disks_event {
+  std::vector<node_name> nodes;
+};
 /// Nobody waits for the processor now: time for what the replica has put off (replica::has_put_off).
 struct spare_time_event {};
 using replica_event =
     std::variant<batch_event, scan_event, subscribe_event, unsubscribe_event, renew_leases_event, revoke_lease_event,
                  tick_event, written_event, staged_event, part_read_event, flushed_event, disk_failed_event,
                  register_read_event, register_set_event, register_changed_event, register_replaced_event,
-                 placement_event, spare_time_event, replica_message>;
+                 placement_event, slow_disks_event, spare_time_event, replica_message>;
 
 /// Cut the slot's log after `truncate_after` if given, then append `entries`. Answer written_event when it is durable.
 /// Writes of one slot happen in their order.

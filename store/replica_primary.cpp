@@ -169,40 +169,75 @@ void replica::consider_change() {
       propose_view(change_->wanted);
     return;
   }
-  auto wanted = view_->view;
   if (is_stalled()) {
-    if (resign(wanted))
-      return propose_view(std::move(wanted));
+    if (const auto able = members_ahead(); !able.empty() && able.size() >= min_isr())
+      return resign(able);
     excuse_members();
   }
+  const auto others = stand_ins();
+  const bool spares_slow_disks = !others.empty();
+  if (spares_slow_disks && has_slow_disk(self_))
+    return resign(others);
+  auto wanted = view_->view;
   drop_members(wanted);
-  if (wanted == view_->view && !add_learner(wanted))
+  if (spares_slow_disks)
+    std::erase_if(wanted.members, [&](const member& who) { return has_slow_disk(who); });
+  if (wanted == view_->view && !add_learner(wanted, spares_slow_disks))
     leave_placement(wanted);
   if (wanted != view_->view)
     propose_view(std::move(wanted));
 }
 
-/// Nothing commits without the primary's disk, and nobody takes over from one that is heard. So it registers the view
-/// that a member would who took over (rule 3); that one finds itself named there, and takes an epoch of its own (rule
-/// 4). Only where enough others get further: to a disk that all share, or with one member left, it would gain nothing.
-bool replica::resign(slot_view& wanted) const {
-  std::vector<member> able;
-  std::ranges::copy_if(view_->view.members, std::back_inserter(able), [&](const member& who) {
+/// Those whose disks get further than ours. Only to enough of them does a stalled primary resign: to a disk that all
+/// share, or with one member left, it would gain nothing.
+std::vector<member> replica::members_ahead() const {
+  std::vector<member> out;
+  std::ranges::copy_if(view_->view.members, std::back_inserter(out), [&](const member& who) {
     if (who == self_)
       return false;
     const auto& known = peers_.at(who);
     // Half: a disk that stopped together with ours may have got a moment further.
     return known.match > durable_ && !known.replaced && since(known.progressed) < options_.drop_after / 2;
   });
-  if (able.empty() || able.size() < min_isr())
-    return false;
+  return out;
+}
+
+/// Nothing commits without the primary's disk, and nobody takes over from one that is heard. So it registers the view
+/// that a member would who took over (rule 3); that one finds itself named there, and takes an epoch of its own (rule
+/// 4). REQUIRES: `able` are other members, one at least.
+void replica::resign(const std::vector<member>& able) {
   // By the ring's order, so that the slots of one node go to all others.
   const auto& desired = placement_.desired;
   const auto rank = [&](const member& who) { return std::find(desired.begin(), desired.end(), who.node); };
+  auto wanted = view_->view;
   ++wanted.epoch;
   wanted.primary = std::ranges::min(able, {}, rank);
   std::erase(wanted.members, self_);
-  return true;
+  propose_view(std::move(wanted));
+}
+
+bool replica::has_slow_disk(const member& who) const {
+  return std::find(slow_disks_.begin(), slow_disks_.end(), who.node) != slow_disks_.end();
+}
+
+/// The members that carry the slot while those with slow disks are left out: two at least, each known to be at work.
+/// None where no disk is slow, or the slow ones are needed.
+std::vector<member> replica::stand_ins() const {
+  std::vector<member> out;
+  if (slow_disks_.empty())
+    return out;
+  std::ranges::copy_if(view_->view.members, std::back_inserter(out), [&](const member& who) {
+    if (has_slow_disk(who))
+      return false;
+    if (who == self_)
+      return !is_stalled();
+    const auto& known = peers_.at(who);
+    const bool has_answered = known.epochs != 0;
+    return has_answered && !known.replaced && since(std::min(known.heard, known.progressed)) < options_.drop_after;
+  });
+  if (out.size() < std::max<std::size_t>(options_.min_isr, 2))
+    out.clear();
+  return out;
 }
 
 /// While nothing could commit anyway, those whose disks stand still with ours are slow, but not given up: ours may be
@@ -312,7 +347,11 @@ void replica::replicate(const member& who, peer& to, bool force) {
   if (to.probing && !force)
     return;
   // A learner whose disk stands still would keep all it is sent in memory: no commit waits for it, so no client does.
-  const bool is_stuck = since(to.progressed) >= options_.drop_after && to.next > to.match + 1 && !is_voter(who);
+  // So would a slow one that falls ever further behind: it gets no more than this log keeps.
+  const bool is_stuck =
+      to.next > to.match + 1 &&
+      (since(to.progressed) >= options_.drop_after || (to.match < log_.base().index && has_slow_disk(who))) &&
+      !is_voter(who);
   const auto window_end = is_stuck ? to.next : to.match + options_.window_entries;
   do {
     const auto window = window_end - std::min(to.next, window_end);

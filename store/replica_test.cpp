@@ -157,6 +157,81 @@ TEST_CASE("a primary whose disk is behind but gets on keeps its place") {
   CHECK(subject.replicas.at("a")->epoch() == 1);
 }
 
+TEST_CASE("a slot goes on without a disk that is called slow, while two other members are at work") {
+  auto subject = whole_group();
+  const auto call_slow = [&](const std::vector<node_name>& nodes) {
+    for (const auto* name : {"a", "b", "c"})
+      subject.feed(name, slow_disks_event{nodes});
+    subject.run(5s);
+  };
+  const auto members = [&](const node_name& primary) {
+    REQUIRE(subject.replicas.at(primary)->serving());
+    std::string out;
+    for (const auto& who : subject.replicas.at(primary)->known_view()->view.members)
+      out += who.node.text();
+    return out;
+  };
+  SECTION("a backup is left out, gets all entries, and is let in when it is well") {
+    call_slow({"b"});
+    const auto version = subject.replicas.at("a")->known_view()->version;
+    REQUIRE(subject.ask("a", put("k", "v")) != nullptr);
+    subject.run(20s);
+    CHECK(members("a") == "ac");
+    CHECK(subject.replicas.at("a")->known_view()->version == version);
+    CHECK(subject.replicas.at("b")->durable_index() == subject.replicas.at("a")->commit_index());
+    call_slow({});
+    CHECK(members("a") == "abc");
+  }
+  SECTION("a primary resigns") {
+    call_slow({"a"});
+    CHECK(members("b") == "bc");
+  }
+  SECTION("not where one would be left") {
+    call_slow({"a", "c"});
+    CHECK(members("a") == "abc");
+  }
+  SECTION("it is let in again when another disk is no better") {
+    call_slow({"b"});
+    call_slow({"b", "c"});
+    CHECK(members("a") == "abc");
+  }
+  SECTION("and at once for a member that fails") {
+    call_slow({"b"});
+    SECTION("a backup") {
+      subject.silent = {"c"};
+      CHECK(subject.ask("a", put("k", "v")) == nullptr);
+      subject.run(1s);
+      CHECK(subject.answer() != nullptr);
+      CHECK(members("a") == "ab");
+    }
+    SECTION("the primary") {
+      subject.silent = {"a"};
+      subject.run(2s);
+      CHECK(members("c") == "bc");
+    }
+    SECTION("the primary's disk") {
+      subject.slow = {"a"};
+      CHECK(subject.ask("a", put("k", "v")) == nullptr);
+      subject.run(2s);
+      CHECK(members("b") == "bc");
+    }
+  }
+  SECTION("a new primary does not count on who has not answered it") {
+    subject.hints_overtake = true;
+    subject.add(3);
+    subject.place({"a", "b", "c", "d"});
+    subject.run(2s);
+    subject.silent = {"a", "c"};
+    subject.feed("b", slow_disks_event{{"d"}});
+    for (int ticks = 0; ticks < 250; ++ticks) {
+      subject.run(20ms);
+      if (const auto& next = *subject.replicas.at("b"); next.role() == replica_role::primary)
+        REQUIRE(next.known_view()->view.has({"d", 1}));
+    }
+    CHECK(members("b") == "bd");
+  }
+}
+
 TEST_CASE("a primary that nobody hears any more answers no read, and another one takes its place") {
   auto subject = whole_group();
   REQUIRE(subject.ask("a", put("k", "v")) != nullptr);

@@ -94,6 +94,7 @@ public:
     memory_disks disks;
     std::shared_ptr<glocal::store::memory_disk> register_disk = std::make_shared<glocal::store::memory_disk>();
     caf::actor register_server, node, client, placement;
+    std::shared_ptr<slot_meters> meters;
 
     void wipe() {
       disks.wipe();
@@ -142,6 +143,7 @@ public:
     settings.ring = ring;
     settings.replicas = replicas_;
     settings.replica.watches = slots_;
+    settings.meters = host.meters = std::make_shared<slot_meters>(ring->slot_count());
     start_register_server(host);
     if (!is_embedded)
       settings.config_register = process_register::factory(registers);

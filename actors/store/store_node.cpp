@@ -24,7 +24,7 @@ namespace {
 constexpr std::chrono::minutes load_patience{10};
 
 static_assert(static_cast<std::uint16_t>(frame_kind::batch_request) > runtime::kind_ranges::store &&
-              static_cast<std::uint16_t>(frame_kind::roll_answer) < runtime::kind_ranges::edge);
+              static_cast<std::uint16_t>(frame_kind::slow_disk) < runtime::kind_ranges::edge);
 
 /// The node looks at it itself, also where nobody else does.
 std::shared_ptr<sync_meter> log_meter_of(const std::shared_ptr<slot_meters>& meters) {
@@ -120,52 +120,8 @@ void store_node::tick_shards() {
   release_streams();
   look_at_disk();
   look_at_shards();
+  look_for_slow_disks();
   delayed_send(this, settings_.tick, replicas_tick_atom_v);
-}
-
-/// For the operator alone: each replica finds out by itself that its writes get no further.
-void store_node::look_at_disk() {
-  const auto waits = std::chrono::floor<std::chrono::seconds>(syncs_->pending(sync_meter::clock::now()));
-  const auto before = std::exchange(stall_, waits >= sync_meter::stalled ? waits : std::chrono::seconds{});
-  if (before.count() == 0 && stall_.count() > 0)
-    spdlog::warn("the log waits for {}, for {} s so far; slots go on without this node where they have two other "
-                 "copies. Look at the disk, and at who else writes to it",
-                 backlog_->full() ? "RocksDB to write what is committed" : "its disk", stall_.count());
-  else if (before.count() > 0 && stall_.count() == 0)
-    spdlog::warn("the log goes on, after {} s or a little more; `glocal store rebalance` brings back the "
-                 "slots that this node was primary of",
-                 before.count());
-}
-
-std::chrono::seconds store_node::stall_of(std::size_t shard) const noexcept {
-  const auto waits = std::chrono::floor<std::chrono::seconds>(pulses_[shard].missed * settings_.tick);
-  return waits >= sync_meter::stalled ? waits : std::chrono::seconds{};
-}
-
-void store_node::look_at_shards() {
-  const auto before = std::exchange(shard_stall_, {});
-  for (std::size_t i = 0; i < shards_.size(); ++i)
-    shard_stall_ = std::max(shard_stall_, stall_of(i));
-  if (before.count() == 0 && shard_stall_.count() > 0)
-    spdlog::warn("a shard stands still, for {} s so far; other nodes take its slots over where they can. Where rows "
-                 "are cold it most likely waits to read one: look at the disk",
-                 shard_stall_.count());
-  else if (before.count() > 0 && shard_stall_.count() == 0)
-    spdlog::warn("the shard goes on, after {} s or a little more; `glocal store rebalance` brings back the slots that "
-                 "this node was primary of",
-                 before.count());
-}
-
-std::string store_node::disk_state() const {
-  if (!failure_.empty())
-    return "failed: " + failure_;
-  if (shard_stall_ > stall_)
-    return "stalled for " + std::to_string(shard_stall_.count()) + " s in a shard";
-  if (reader_stall() > stall_)
-    return "stalled for " + std::to_string(reader_stall().count()) + " s in a read";
-  if (stall_.count() == 0)
-    return "ok";
-  return "stalled for " + std::to_string(stall_.count()) + (backlog_->full() ? " s behind RocksDB" : " s");
 }
 
 // Frames.
@@ -314,6 +270,8 @@ void store_node::on_cast(const std::string& from, const runtime::wire_message& m
     return on_replica_messages(from, message.view());
   if (static_cast<frame_kind>(message.kind) == frame_kind::confirm_round)
     return on_confirm_round(from, message.view());
+  if (static_cast<frame_kind>(message.kind) == frame_kind::slow_disk)
+    return slow_disks_.hear(now(), from);
   if (static_cast<frame_kind>(message.kind) == frame_kind::register_request) {
     // The embedded register tells of a change.
     auto change = store::decode_register_request(message.view());
@@ -574,6 +532,7 @@ runtime::state_entries store_node::state_summary() const {
           {"conflicts", std::to_string(counters_.conflicts)},
           {"leases_expired", std::to_string(counters_.leases_expired)},
           {"backlog_bytes", std::to_string(backlog_->bytes())},
+          {"disk_is_slow", has_slow_disk() ? "1" : "0"},
           {"disk", disk_state()}};
 }
 

@@ -9,7 +9,8 @@
 // are sent to other nodes.
 // Timers: ticks of `tick`, and one a second while there are streams or leases.
 //
-// Files: store_node.cpp; store_node_slots.cpp (what it has); store_node_watches.cpp (streams).
+// Files: store_node.cpp; store_node_slots.cpp (what it has); store_node_watches.cpp (streams); store_node_disk.cpp
+// (what hangs or is slow).
 
 #include "actors/store/client_batch.hpp"
 #include "actors/store/messages.hpp"
@@ -17,6 +18,7 @@
 #include "actors/store/register_actor.hpp"
 #include "actors/store/shard_actor.hpp"
 #include "actors/store/slot_meters.hpp"
+#include "actors/store/slow_disks.hpp"
 #include "actors/store/storage.hpp"
 #include "actors/store/watch_queue.hpp"
 #include "runtime/observed.hpp"
@@ -26,6 +28,7 @@
 
 #include <caf/response_promise.hpp>
 
+#include <algorithm>
 #include <chrono>
 #include <map>
 #include <memory>
@@ -51,6 +54,8 @@ struct store_node_settings {
   std::chrono::milliseconds tick{50};
   /// Committed and not in the engine yet: the log waits beyond it. Twice what the engine takes at a time.
   std::size_t max_backlog_bytes = std::size_t{128} << 20;
+  /// A node whose log often takes so long for a sync is left out (slow_disks.hpp); 0: never.
+  std::chrono::milliseconds slow_sync{100};
   /// What is whole elsewhere, and should not be here, goes from this disk after so long.
   std::chrono::milliseconds leave_after{60'000};
   /// Frames under way; beyond it clients are told overloaded.
@@ -185,6 +190,10 @@ private:
   void tick_shards();
   void look_at_disk();
   void look_at_shards();
+  void look_for_slow_disks();
+  /// Why it does no work; empty while it does.
+  [[nodiscard]] std::string disk_fault() const;
+  [[nodiscard]] bool has_slow_disk() const { return std::ranges::count(told_slow_, transport_.node) > 0; }
   [[nodiscard]] std::string disk_state() const;
   void walk_on(store::request_id request, walking_scan& scan);
   void end_stream(store::subscription_id id);
@@ -254,6 +263,11 @@ private:
   std::chrono::seconds stall_{};
   /// The longest stall_of() a shard at the last tick.
   std::chrono::seconds shard_stall_{};
+  slow_disks slow_disks_{transport_.node, settings_.slow_sync};
+  /// What slots here know of them.
+  std::vector<store::node_name> told_slow_;
+  /// When the other nodes were last told of this one's.
+  store::timestamp complained_{};
   /// What the cluster has decided; null: nothing, as far as is known, which is so for certain when `is_placed_`.
   std::shared_ptr<const store::placement> placement_;
   bool is_placed_ = false;

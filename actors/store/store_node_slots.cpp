@@ -78,6 +78,8 @@ void store_node::hold(store::slot_id slot, store::recovered_slot recovered) {
   recovered.state.image.stored = storage_.engine->rows(slot);
   send(shards_[shard_of(slot)],
        messages::hold_slot{slot, options, std::move(recovered), placement_of(slot), incarnation_ + lives_[slot]});
+  if (!told_slow_.empty())
+    to_slot(slot, store::slow_disks_event{told_slow_});
 }
 
 /// What the disk has of a slot that has left, in the order that messages.hpp says.
@@ -153,7 +155,7 @@ caf::response_promise store_node::on_views(const messages::views_request& asked)
 
 /// A node that could not enter a generation is absent: all slots would wait for it.
 store_node::answer store_node::on_roll_call(const std::string& from, const runtime::wire_message& message) {
-  if (const auto disk = disk_state(); disk != "ok")
+  if (const auto disk = disk_fault(); !disk.empty())
     return runtime::make_error(runtime::transport_errc::refused, "its disk: " + disk);
   auto promise = make_response_promise();
   promise.delegate(register_, runtime::wire_request_atom_v, from, message);

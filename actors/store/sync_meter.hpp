@@ -26,6 +26,8 @@ public:
   clock::duration end(clock::time_point now) noexcept {
     const auto took = now - begun_.exchange(none, std::memory_order_relaxed);
     durations_.record(took);
+    if (took > longest_.load(std::memory_order_relaxed))
+      longest_.store(took, std::memory_order_relaxed);
     return took;
   }
 
@@ -34,12 +36,15 @@ public:
     const auto begun = begun_.load(std::memory_order_relaxed);
     return begun < now ? now - begun : clock::duration{};
   }
+  /// Of the syncs that have ended since the last call, as a rule; 0 when none has. For one reader.
+  [[nodiscard]] clock::duration take_longest() noexcept { return longest_.exchange({}, std::memory_order_relaxed); }
   /// Of syncs that have ended.
   [[nodiscard]] const latency_buckets& durations() const noexcept { return durations_; }
 
 private:
   static constexpr auto none = clock::time_point::max();
   std::atomic<clock::time_point> begun_{none};
+  std::atomic<clock::duration> longest_{};
   latency_buckets durations_;
 };
 

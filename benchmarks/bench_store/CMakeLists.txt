@@ -2,7 +2,8 @@ add_executable(bench_store bare.cpp bench_store.cpp load.cpp rivals.cpp store_lo
 target_link_libraries(bench_store PRIVATE glocal_store_processes glocal_process glocal_child_process PkgConfig::HTTPLIB CLI11::CLI11
                                           nlohmann_json::nlohmann_json glocal_flags)
 target_precompile_headers(bench_store REUSE_FROM glocal_caf_pch)
-add_dependencies(bench_store glocald)
+target_compile_definitions(bench_store PRIVATE FAILING_DISK="$<TARGET_FILE:glocal_failing_disk>")
+add_dependencies(bench_store glocald glocal_failing_disk)
 
 add_test(NAME bench_store_smoke
          COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/benchmarks/prints_json.py

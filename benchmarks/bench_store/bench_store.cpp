@@ -32,8 +32,9 @@ struct arguments {
   double seconds = 10;
   std::size_t fail_overs = 0, upkeep_rows = 0, nodes = 3, slots = 64, replicas = 3, reserve_mib = 1024, memory_mib = 0;
   std::size_t most_peak_mib = 0;
-  unsigned round_trip_ms = 0;
+  unsigned round_trip_ms = 0, sync_delay_ms = 0;
   bool as_json = false, smoke = false, with_leader = false, each_second = false, pinned = false, merging = false;
+  bool slow_disk = false;
   std::string program;
   std::vector<std::string> only{"glocal", "bare", "etcd", "redis"}, chores = chore_names();
 };
@@ -51,6 +52,8 @@ test::store_processes_options cluster_of(const arguments& given, std::vector<std
           .round_trip = std::chrono::milliseconds{given.round_trip_ms},
           .memory_mib = given.memory_mib,
           .reserve_mib = given.reserve_mib,
+          .failing_disk = given.slow_disk || given.sync_delay_ms > 0 ? FAILING_DISK : "",
+          .sync_delay = std::chrono::milliseconds{given.sync_delay_ms},
           .pinned = given.pinned};
 }
 
@@ -188,8 +191,9 @@ void run(const arguments& given, json& rows) {
     throw std::runtime_error{"reads make nothing to merge; give --merging an --op that writes"};
   if (given.upkeep_rows > 0)
     return run_upkeep(given, rows);
-  if (given.round_trip_ms > 0 && (wants(given, "bare") || wants(given, "etcd") || wants(given, "redis")))
-    throw std::runtime_error{"only glocal's links can be made long; give --rtt with --only glocal"};
+  if ((given.round_trip_ms > 0 || given.sync_delay_ms > 0 || given.slow_disk) &&
+      (wants(given, "bare") || wants(given, "etcd") || wants(given, "redis")))
+    throw std::runtime_error{"only glocal's links and disks can be made slow; give --only glocal, too"};
   // First: a disk that discards what a store's files had keeps syncs waiting for a while.
   std::vector<load_result> others;
   if (wants(given, "bare"))
@@ -203,6 +207,8 @@ void run(const arguments& given, json& rows) {
       std::cerr << "bench_store: writing until the first merge begins: a minute at 75,000 rows a second\n";
       run_until_merging(cluster, given.plan);
     }
+    if (given.slow_disk)
+      cluster.slow_disk(1);
     ours = run_store(cluster, given.plan);
     rows.push_back(row_of(ours));
     if (given.each_second)
@@ -250,6 +256,7 @@ int main(int argc, char** argv) {
                "  bench_store --op get --only glocal\n  bench_store --only none --fail-over 5 --clients 64\n"
                "  bench_store --clients 64 --only glocal,bare\n  bench_store --rtt 40 --only glocal\n"
                "  bench_store --op churn --keys 1000000 --rate 65000 --merging --seconds 60 --only glocal\n"
+               "  bench_store --slow-disk --each-second --only glocal\n"
                "  bench_store --upkeep 4000000 --rate 20000 --chores restart,wipe\n"
                "  bench_store --upkeep 20000000 --memory 256 --rate 5000"};
   arguments given;
@@ -318,10 +325,14 @@ int main(int argc, char** argv) {
   app.add_option("--rtt", given.round_trip_ms,
                  "Milliseconds of a round trip between any two store nodes; client and etcd are beside each")
       ->check(CLI::Range(0, 10'000));
+  app.add_option("--sync-delay", given.sync_delay_ms, "Milliseconds that each sync of each store node takes longer")
+      ->check(CLI::Range(0, 10'000));
   app.add_option("--glocald", given.program, "The node's program")->capture_default_str();
   app.add_flag("--pin", given.pinned, "Deal the processors out to glocal's client and nodes (cpu_set)");
   app.add_flag("--merging", given.merging,
                "Measure glocal only when the load has made RocksDB begin a merge (compaction)")
+      ->excludes(upkeep);
+  app.add_flag("--slow-disk", given.slow_disk, "Each sync of one of glocal's nodes takes 100 ms more")
       ->excludes(upkeep);
   app.add_flag("--each-second", given.each_second, "Also the requests of each second of glocal's: when it was slow");
   app.add_flag("--json", given.as_json, "Print JSON instead of a table");

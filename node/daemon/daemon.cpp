@@ -417,6 +417,7 @@ std::vector<runtime::child_spec> daemon::parts::node_children() {
       actors::store_node_settings settings;
       settings.ring = ring;
       settings.meters = meters;
+      settings.slow_sync = config.store.slow_sync;
       settings.shards = runtime::system_options{}.worker_threads; // one each
       // Rows can't leave memory before the engine has them.
       settings.max_backlog_bytes = std::min(settings.max_backlog_bytes, store_memory_bytes() / 2);

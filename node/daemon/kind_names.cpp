@@ -23,6 +23,7 @@ std::string kind_name(std::uint16_t kind) {
   case frame_kind::watch_taken: return "store.watch_taken";
   case frame_kind::roll_call: return "store.roll_call";
   case frame_kind::roll_answer: return "store.roll_answer";
+  case frame_kind::slow_disk: return "store.slow_disk";
   case frame_kind::watch_cancel: return "store.watch_cancel";
   case frame_kind::watch_events: return "store.watch_events";
   case frame_kind::watch_progress: return "store.watch_progress";

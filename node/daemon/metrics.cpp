@@ -219,6 +219,7 @@ void add_store(exposition& out, const records& all) {
                {"glocal_store_copies", "gauge", "copies", "Copies of each slot in the cluster."},
                {"glocal_store_keys", "gauge", "keys", "Entries this node keeps."},
                {"glocal_store_watchers", "gauge", "watchers", "Watch streams this node serves."},
+               {"glocal_store_disk_slow", "gauge", "disk_is_slow", "1 while this node calls its disk slow, else 0."},
                {"glocal_store_leases", "gauge", "leases", "Leases this node knows."}});
   each(clients,
        {{"glocal_store_client_operations_total", "counter", "operations", "Operations this node asked the store for."},

@@ -9,7 +9,7 @@ std::string_view name(fault what) noexcept {
       "crash",     "crash_all",  "pause",        "partition",       "one_way",          "bridge",
       "flapping",  "lossy",      "slow_network", "slow_disk",       "broken_disk",      "full_disk",
       "hung_disk", "wiped_disk", "clock_jump",   "register_outage", "register_replies", "register_cut",
-      "placement", "muted",      "resize"};
+      "left_out",  "placement",  "muted",        "resize"};
   return names[static_cast<std::size_t>(what)];
 }
 
@@ -29,6 +29,10 @@ std::vector<scenario> all_scenarios() {
         fault::placement}},
       // Renewals of the last moment are still on their way to the disks when the primary's time for them is over.
       {"leases", {fault::slow_disk, fault::slow_disk, fault::clock_jump, fault::crash}},
+      // Those who carry the slot without a slow disk fail themselves.
+      {"stand_ins",
+       {fault::left_out, fault::left_out, fault::left_out, fault::crash, fault::wiped_disk, fault::pause,
+        fault::partition, fault::register_replies, fault::slow_disk, fault::placement}},
       // Nodes join, leave and pass the primary on while others fail.
       {"moves",
        {fault::placement, fault::placement, fault::placement, fault::crash, fault::pause, fault::partition,
@@ -224,6 +228,13 @@ void faults::inject(fault what) {
       world_.net.muted.erase(which);
       world_.config.cut.erase(which);
     });
+  case fault::left_out:
+    for (auto& each : nodes_) {
+      const auto from = length(0, 300);
+      later(from, [&each, &target] { each->call_slow(target.name(), true); });
+      later(from + length(500, 4000), [&each, &target] { each->call_slow(target.name(), false); });
+    }
+    return;
   case fault::placement: return move();
   case fault::resize: return resize();
   }
@@ -298,6 +309,8 @@ void faults::heal() {
   for (auto& each : nodes_) {
     each->disk().slowest = duration{2000};
     each->disk().go_on();
+    for (const auto& other : nodes_)
+      each->call_slow(other->name(), false);
     if (each->paused())
       each->resume();
     const bool full = std::exchange(each->disk().full, false);

@@ -38,6 +38,7 @@ void node::start() {
   ++life_;
   epochs_ = std::make_shared<store::epoch_count>(world_.rolls.next());
   rounds_.clear();
+  slow_disks_.clear();
   paused_ = turn_ends_ = false;
   backlog_.clear();
   disk_.broken = false;
@@ -98,6 +99,15 @@ void node::place(store::placement_event where) {
   placement_ = std::move(where);
   if (process_)
     feed(placement_);
+}
+
+void node::call_slow(const store::node_name& other, bool is_slow) {
+  if (is_slow)
+    slow_disks_.push_back(other);
+  else if (std::erase(slow_disks_, other) == 0)
+    return;
+  if (process_)
+    feed(store::slow_disks_event{slow_disks_});
 }
 
 void node::receive(const store::replica_message& message) {

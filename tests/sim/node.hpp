@@ -61,6 +61,8 @@ public:
   void resume();
   void wipe();
   void place(store::placement_event where);
+  /// What it believes of that node's disk, until its process ends.
+  void call_slow(const store::node_name& other, bool is_slow);
 
   void receive(const store::replica_message& message);
   void hear_of(const store::register_value& value);
@@ -114,6 +116,7 @@ private:
   double rate_;
   duration offset_, greeted_{};
   store::placement_event placement_;
+  std::vector<store::node_name> slow_disks_;
   /// As its replica has been told last.
   bool is_single_ = false;
   store::replica_options options_;

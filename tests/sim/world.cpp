@@ -265,7 +265,7 @@ bool world::whole() const {
 
 void world::judge(outcome& out) {
   if (what_.scenario == "calm" || what_.scenario == "outage" || what_.scenario == "placement" ||
-      what_.scenario == "hung_disk")
+      what_.scenario == "hung_disk" || what_.scenario == "left_out")
     for (const auto& each : clients_)
       if (each->longest_gap() > std::chrono::milliseconds{1500})
         must_.violation("no write was acknowledged to a client for " + std::to_string(each->longest_gap().count()) +

@@ -32,20 +32,22 @@ enum class fault : std::uint8_t {
   register_outage,
   register_replies,
   register_cut,
+  /// A disk is called slow, rightly or not.
+  left_out,
   placement,
   /// Has a scenario of its own, and is not among the fault_count that others draw from.
   muted,
   /// Nor is this: the slot shall have another number of copies.
   resize,
 };
-inline constexpr std::size_t fault_count = 19;
+inline constexpr std::size_t fault_count = 20;
 [[nodiscard]] std::string_view name(fault what) noexcept;
 
 struct scenario {
   std::string name;
   std::vector<fault> faults;
 };
-/// mixed, turns, calm, outage, joiners, moves, resize, and one for each fault by its name.
+/// mixed, turns, calm, outage, joiners, moves, resize, stand_ins, and one for each fault by its name.
 [[nodiscard]] std::vector<scenario> all_scenarios();
 
 struct settings {

@@ -5,7 +5,7 @@
 // errno and a part of their path: "28 .store-log/". With EINVAL only writes past the kernel's cache fail, as those do
 // whose blocks a file system does not like. With ETIMEDOUT none fails: they wait until the file is gone, and so do
 // reads, as if the kernel had nothing of it in its cache. With ETIME syncs and such reads take as long as those of a
-// spinning disk that others use, too.
+// spinning disk that others use, too. And every sync takes GLOCAL_SYNC_DELAY_MS longer, as those of a network disk do.
 
 #include <cerrno>
 #include <cstddef>
@@ -66,6 +66,8 @@ int fault_after_wait(int fd, bool is_write, useconds_t when_slow) {
 template <class Result, class... Arguments>
 Result unless_it_fails(const char* name, int fd, Arguments... arguments) {
   constexpr bool is_write = sizeof...(arguments) > 0;
+  if (const auto* delay = is_write ? nullptr : std::getenv("GLOCAL_SYNC_DELAY_MS"))
+    ::usleep(1000 * static_cast<useconds_t>(std::strtoul(delay, nullptr, 10)));
   if (const auto fault = fault_after_wait(fd, is_write, is_write ? 0 : slow_sync); fault != 0) {
     errno = fault;
     return -1;

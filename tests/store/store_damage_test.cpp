@@ -111,6 +111,29 @@ TEST_CASE("a node whose disk hangs says so, all slots go on without it, and it i
   end_and_check(load);
 }
 
+TEST_CASE("a node whose disk is slow says so and is left out, but for the time that another one is dead") {
+  constexpr std::size_t victim = 0, other = 1;
+  const etcd_cluster etcd;
+  store_processes cluster{{.program = GLOCALD, .etcd = etcd.endpoints(), .failing_disk = FAILING_DISK}};
+  cluster.await_whole(patience);
+  workload load{cluster, {}};
+  cluster.slow_disk(victim);
+  cluster.await(patience, "nothing is said", [&] {
+    return cluster.is_slow(victim) && cluster.words_of(victim).find("the disk is slow") != std::string::npos;
+  });
+  cluster.await(patience, "it is not left out", [&] { return cluster.is_left_out(victim); });
+  cluster.kill(other);
+  cluster.await(patience, "it does not stand in",
+                [&] { return cluster.is_left_out(other) && cluster.fewest_members() == 2; });
+  load.await_progress(100, patience);
+  cluster.start(other);
+  cluster.await(patience, "it is not left out again", [&] { return cluster.is_left_out(victim); });
+  cluster.mend_disk(victim);
+  cluster.await_whole(patience);
+  cluster.await(patience, "it still complains", [&] { return !cluster.is_slow(victim); });
+  end_and_check(load);
+}
+
 TEST_CASE("writes over HTTP whose primary resigns are sent again only when they ask for it") {
   store_processes cluster{{.program = GLOCALD, .failing_disk = FAILING_DISK}};
   cluster.await_whole(patience);

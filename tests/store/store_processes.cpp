@@ -157,6 +157,8 @@ void store_processes::start(std::size_t node) {
   if (!options_.failing_disk.empty())
     command =
         "export LD_PRELOAD=" + options_.failing_disk + " GLOCAL_DISK_FAULT=" + fault_of(node).string() + "; " + command;
+  if (options_.sync_delay.count() > 0)
+    command = "export GLOCAL_SYNC_DELAY_MS=" + std::to_string(options_.sync_delay.count()) + "; " + command;
   processes_.at(node) = std::make_unique<child_process>(
       "/bin/sh", std::vector<std::string>{"-c", command, log_of(node), options_.program, "--config", config_of(node),
                                           "--node", name(node), "--run-dir", directory_});

@@ -44,6 +44,8 @@ struct store_processes_options {
   std::size_t reserve_mib = 0;
   /// The library that makes disks fail (failing_disk.cpp); empty: they do not.
   std::string failing_disk{};
+  /// Each sync of each node takes so much longer. REQUIRES: failing_disk.
+  std::chrono::milliseconds sync_delay{0};
   /// The processors are dealt out to this thread, with those that it starts, and the nodes.
   bool pinned = false;
 };
@@ -91,6 +93,8 @@ public:
   [[nodiscard]] bool is_stalled(std::size_t node) const {
     return state(node, "disk", "store node").starts_with("stalled");
   }
+  /// Whether it says that its disk answers, but late.
+  [[nodiscard]] bool is_slow(std::size_t node) const { return state(node, "disk", "store node") == "slow"; }
   /// How long each node's log has been in slow syncs (actors/store/sync_meter.hpp), all together.
   [[nodiscard]] std::vector<std::chrono::microseconds> slow_sync_times() const;
   /// Until `holds`, which is asked again and again; throws std::runtime_error with `what` when that takes longer.
