@@ -84,6 +84,18 @@ struct resized_cluster : steered_cluster {
       off.erase(node);
     isolate_those_off();
   }
+  /// Writes for so long, while each sync of these nodes is said to take 200 ms.
+  void limp(const std::vector<std::string>& nodes, std::chrono::seconds length) {
+    for (auto passed = 0ms; passed < length; passed += 200ms) {
+      for (const auto& node : nodes) {
+        auto& log = hosts.at(node).meters->log;
+        log.begin(sync_meter::clock::time_point{});
+        log.end(sync_meter::clock::time_point{200ms});
+      }
+      load.write();
+      sim.advance(200ms);
+    }
+  }
   /// All moves end, each slot has its copies and takes writes, no row is lost, and the watcher has them all.
   void check_settles() {
     sim.advance(10s);

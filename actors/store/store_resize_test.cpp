@@ -32,6 +32,8 @@ public:
                                     &operator_story::rebalance, &operator_story::take_away,     &operator_story::lose,
                                     &operator_story::shrink};
     for (; steps > 0; --steps) {
+      if (up_to(4) == 1)
+        slow_down();
       (this->*pick(all))();
       for (int i = up_to(20); i > 0; --i) {
         cluster_.load.write();
@@ -78,6 +80,12 @@ private:
   void rebalance() {
     tell("rebalance");
     (void)cluster_.steer("s1", messages::rebalance_request{});
+  }
+  /// It is left out for ten seconds more, and so during the next steps.
+  void slow_down() {
+    const auto node = resized_cluster::name_of(up_to(cluster_.size.nodes));
+    tell("the disk of {} is slow", node);
+    cluster_.limp({node}, 4s);
   }
   void take_away() {
     const auto node = up_to(cluster_.size.nodes);

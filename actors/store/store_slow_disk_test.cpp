@@ -6,23 +6,6 @@
 using namespace glocal;
 using namespace glocal::actors;
 
-namespace {
-
-/// Writes for so long, while each sync of these nodes is said to take 200 ms.
-void limp(resized_cluster& cluster, const std::vector<std::string>& nodes, std::chrono::seconds length) {
-  for (auto passed = 0ms; passed < length; passed += 200ms) {
-    for (const auto& node : nodes) {
-      auto& log = cluster.hosts.at(node).meters->log;
-      log.begin(sync_meter::clock::time_point{});
-      log.end(sync_meter::clock::time_point{200ms});
-    }
-    cluster.load.write();
-    cluster.sim.advance(200ms);
-  }
-}
-
-} // namespace
-
 TEST_CASE("a disk is slow when late syncs recur for seconds, and well when they have ended for long") {
   slow_disks subject{"s1", 100ms};
   store::timestamp now{1h};
@@ -57,9 +40,9 @@ TEST_CASE("a disk is slow when late syncs recur for seconds, and well when they 
 
 TEST_CASE("all slots go on without a node whose disk is slow, and it comes back by itself") {
   resized_cluster cluster{{3, 3}, std::nullopt, GENERATE(register_kind::shared, register_kind::embedded)};
-  limp(cluster, {"s1"}, 5s);
+  cluster.limp({"s1"}, 5s);
   const auto views = cluster.registered();
-  limp(cluster, {"s1"}, 15s);
+  cluster.limp({"s1"}, 15s);
   CHECK(cluster.registered() == views);
   CHECK(cluster.copies() == std::map<std::string, int>{{"s2", 32}, {"s3", 32}});
   CHECK_THAT(cluster.states("store node", "disk"), Catch::UnorderedEquals<std::string>({"slow", "ok", "ok"}));
@@ -69,16 +52,16 @@ TEST_CASE("all slots go on without a node whose disk is slow, and it comes back 
 
 TEST_CASE("no slot gives up a copy where all disks are slow") {
   resized_cluster cluster{{3, 3}};
-  limp(cluster, {"s1"}, 1s);
-  limp(cluster, {"s1", "s2", "s3"}, 6s);
+  cluster.limp({"s1"}, 1s);
+  cluster.limp({"s1", "s2", "s3"}, 6s);
   CHECK(cluster.whole());
 }
 
 TEST_CASE("a node whose disk is slow can be drained, also of its register") {
   resized_cluster cluster{{4, 3}, std::nullopt, register_kind::embedded};
-  limp(cluster, {"s1"}, 5s);
+  cluster.limp({"s1"}, 5s);
   REQUIRE(cluster.drain(1));
-  cluster.await_settled([&] { limp(cluster, {"s1"}, 1s); }, 10s);
+  cluster.await_settled([&] { cluster.limp({"s1"}, 1s); }, 10s);
   CHECK(cluster.copies() == std::map<std::string, int>{{"s2", 32}, {"s3", 32}, {"s4", 32}});
   cluster.check_settles();
 }
