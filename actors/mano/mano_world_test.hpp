@@ -92,7 +92,7 @@ struct mano_world {
   caf::actor make_client(const runtime::transport& where) {
     store_client_settings settings;
     settings.ring = ring;
-    const auto client = simulation.own(simulation.system().spawn<store_client>(settings, where));
+    auto client = simulation.own(simulation.system().spawn<store_client>(settings, where));
     where.directory->add(std::string{store_client_name}, client);
     return client;
   }

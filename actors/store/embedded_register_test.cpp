@@ -88,7 +88,7 @@ TEST_CASE_METHOD(register_fixture, "changes that come together share a sync, and
     CHECK(ask({1})->now.version == 0);
     return;
   }
-  using enum outcome_kind;
+  using enum store::set_outcome::kind;
   CHECK(answers == std::vector{done, done, conflict, done, done});
   CHECK(disk->syncs == 1);
   start();
