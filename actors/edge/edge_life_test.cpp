@@ -422,3 +422,16 @@ TEST_CASE("all paths leave an instance that fails, though their rows are more th
     CHECK(model::decode<model::service_path>(row->value)->instances.at(0) == "fw-2");
   }
 }
+
+TEST_CASE("a path is counted under the chain it has now, also where that changes nothing in this switch") {
+  world w;
+  w.publish_service();
+  w.raise(connection);
+  const auto id = w.published(connection)->path;
+  for (const auto* name : {"fw-2", "fw-3"}) {
+    w.put(store::table::instances, name,
+          model::encode(model::vnf_instance{name, "firewall", "dc2", *parse_ip("172.16.3.2")}));
+    w.put(store::table::paths, model::keys::path(id), model::encode(model::service_path{id, "web", {name}}));
+    CHECK(w.accounts->all().at(w.accounts->find(id).value()).chain == name);
+  }
+}

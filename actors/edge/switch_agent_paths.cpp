@@ -276,8 +276,13 @@ bool switch_agent::program(const model::service_path& path) {
   if (!compiled)
     return false;
   take_tags(path.id, path.instances);
-  if (const auto known = programmed_.find(path.id); known != programmed_.end() && known->second.order.path == *compiled)
+  if (const auto known = programmed_.find(path.id);
+      known != programmed_.end() && known->second.order.path == *compiled) {
+    // Another instance at the same other edge is nothing new to the switch, but to its account's name.
+    if (settings_.accounts->find(path.id))
+      (void)settings_.accounts->of(path);
     return true;
+  }
   const set_path order{std::move(*compiled), settings_.accounts->of(path)};
   programmed_.insert_or_assign(path.id, programmed_path{order});
   look_for_idle_paths();
