@@ -67,7 +67,7 @@ template <class Result, class... Arguments>
 Result unless_it_fails(const char* name, int fd, Arguments... arguments) {
   constexpr bool is_write = sizeof...(arguments) > 0;
   if (const auto* delay = is_write ? nullptr : std::getenv("GLOCAL_SYNC_DELAY_MS"))
-    ::usleep(1000 * static_cast<useconds_t>(std::strtoul(delay, nullptr, 10)));
+    ::usleep(1000 * static_cast<useconds_t>(std::strtoul(delay, nullptr, 10))); // the fault itself, no wait
   if (const auto fault = fault_after_wait(fd, is_write, is_write ? 0 : slow_sync); fault != 0) {
     errno = fault;
     return -1;
