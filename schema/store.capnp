@@ -73,6 +73,7 @@ struct ScanReply {
       more    @1 :Bool;
       slot    @2 :UInt16;
       after   @3 :Data;
+      small   @5 :Bool;   # the slot that was asked has few rows of the table: others may be asked side by side
     }
     error @4 :UInt8;
   }

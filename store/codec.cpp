@@ -117,6 +117,7 @@ bytes encode(const scan_reply& value) {
   page.setMore(value->more);
   page.setSlot(value->slot);
   page.setAfter(data_of(value->after));
+  page.setSmall(value->is_small);
   return message.finish();
 }
 
@@ -281,6 +282,7 @@ expected<scan_reply, store_error> decode_scan_reply(byte_view in) {
     out.more = page.getMore();
     out.slot = read_slot(page.getSlot());
     out.after = text(page.getAfter(), limits::key_bytes);
+    out.is_small = page.getSmall();
     return out;
   });
 }

@@ -75,7 +75,7 @@ struct scan_request {
   table from{};
   std::string prefix;
   std::uint32_t limit = 0;
-  /// Where to go on: entries of `slot` after key `after`, then those of the node's higher slots.
+  /// Where to go on: entries of `slot` after key `after`.
   slot_id slot = 0;
   std::string after;
 
@@ -83,9 +83,12 @@ struct scan_request {
 };
 struct scan_part {
   std::vector<entry> entries;
+  /// Else the last slot has ended. Where to go on, as in a request.
   bool more = false;
   slot_id slot = 0;
   std::string after;
+  /// The slot that was asked has so few rows of the table that to list them holds up nobody.
+  bool is_small = false;
 
   bool operator==(const scan_part&) const = default;
 };

@@ -195,7 +195,8 @@ private:
   void wake_flush();
 
   caf::response_promise scan(store_messages::scan& request);
-  void scan_node(const std::shared_ptr<running_scan>& scan);
+  void scan_on(const std::shared_ptr<running_scan>& scan);
+  void scan_slot(const std::shared_ptr<running_scan>& scan, const store::scan_request& request, std::size_t attempt);
 
   caf::response_promise lease(const store_messages::lease& request);
   void ask_lease(const std::shared_ptr<lease_call>& lease, std::size_t node);

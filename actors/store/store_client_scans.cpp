@@ -1,8 +1,8 @@
-// A client's scans: pages, put together from what one store node after the other has.
+// A client's scans: it asks slots' primaries for what store::page_builder wants, and again where that fails.
 
 #include "actors/store/store_client.hpp"
+#include "store/page_builder.hpp"
 
-#include <tuple>
 #include <utility>
 
 namespace glocal::actors {
@@ -11,15 +11,15 @@ namespace messages = store_messages;
 using store::frame_kind;
 using store::store_error;
 
-/// A page that is collected slot by slot, as far as each node goes.
 struct store_client::running_scan {
   caf::response_promise promise;
   messages::scan asked;
-  store::scan_position at;
-  store::scan_page page;
-  std::size_t bytes = 0;
-  std::size_t attempts = 0;
-  store::timestamp deadline;
+  /// None once it is answered.
+  std::optional<store::page_builder> page;
+  /// From `half_time` on no further slot is asked: it might not answer by the deadline, and all would be lost.
+  store::timestamp half_time, deadline;
+  /// It has got further since then: a slot that fails now has had little time, and the page ends before it.
+  bool is_ending = false;
 };
 
 caf::response_promise store_client::scan(messages::scan& request) {
@@ -33,63 +33,67 @@ caf::response_promise store_client::scan(messages::scan& request) {
     return refuse(store_error::invalid);
   if (request.prefix.size() > store::limits::key_bytes)
     return refuse(store_error::too_large);
-  auto scan = std::make_shared<running_scan>();
-  scan->promise = promise;
-  scan->asked = std::move(request);
-  if (scan->asked.limit == 0 || scan->asked.limit > store::limits::scan_page_entries)
-    scan->asked.limit = store::limits::scan_page_entries;
-  scan->deadline = now() + scan->asked.within;
-  scan->at = *position;
-  scan_node(scan);
+  constexpr auto most = store::limits::scan_page_entries;
+  store::page_builder page{*position, request.limit == 0 ? most : std::min(request.limit, most),
+                           settings_.ring->slot_count()};
+  const auto within = request.within;
+  scan_on(std::make_shared<running_scan>(
+      running_scan{promise, std::move(request), std::move(page), now() + within / 2, now() + within}));
   return promise;
 }
 
-void store_client::scan_node(const std::shared_ptr<running_scan>& scan) {
-  const auto node = node_of(scan->at.slot);
-  const store::scan_request request{scan->asked.from, scan->asked.prefix,
-                                    static_cast<std::uint32_t>(scan->asked.limit - scan->page.entries.size()),
-                                    scan->at.slot, scan->at.after};
-  const auto finish = [scan] { scan->promise.deliver(messages::scanned{std::move(scan->page)}); };
-  const auto refuse = [scan](store_error why) { scan->promise.deliver(messages::scanned{unexpected{why}}); };
-  const auto retry = [this, scan, node, refuse](store_error why) {
-    move_on(scan->at.slot, node);
+void store_client::scan_on(const std::shared_ptr<running_scan>& scan) {
+  const auto room = static_cast<std::uint32_t>(scan->page->room());
+  for (auto& [slot, after] : scan->page->to_ask())
+    scan_slot(scan, {scan->asked.from, scan->asked.prefix, room, slot, std::move(after)}, 1);
+}
+
+void store_client::scan_slot(const std::shared_ptr<running_scan>& scan, const store::scan_request& request,
+                             std::size_t attempt) {
+  if (!scan->page)
+    return;
+  const auto slot = request.slot;
+  const auto node = node_of(slot);
+  const auto end_with = [this, scan, slot](store::scan_reply answer) {
+    if (!scan->page)
+      return;
+    if (answer || !scan->is_ending) {
+      if (!scan->page->take(slot, std::move(answer)))
+        return;
+      scan->is_ending = now() >= scan->half_time;
+      if (!scan->is_ending && !scan->page->is_done())
+        return scan_on(scan);
+      if (scan->page->awaits_answer())
+        return;
+    }
+    scan->promise.deliver(messages::scanned{std::move(*scan->page).finish()});
+    scan->page.reset();
+  };
+  const auto retry = [=, this](store_error why) {
+    move_on(slot, node);
+    // A node that is slow still works at all of them: asked again side by side, it would never answer in time.
+    if (!scan->page || (why != store_error::unavailable && scan->page->put_off(slot)))
+      return;
     if (now() + settings_.retry_pause >= scan->deadline)
-      return refuse(why);
+      return end_with(unexpected{why});
     ++retries_;
     // Each of the slot's nodes at once, then a pause.
-    if (++scan->attempts % routes_[scan->at.slot].hosts.size() != 0)
-      return scan_node(scan);
-    later([this, scan] { scan_node(scan); });
+    if (attempt % routes_[slot].hosts.size() != 0)
+      return scan_slot(scan, request, attempt + 1);
+    later([=, this] { scan_slot(scan, request, attempt + 1); });
   };
   ask(
       node, frame_kind::scan_request, store::encode(request), scan->deadline,
-      [this, scan, finish, refuse, retry](const runtime::wire_message& reply) {
+      [=, this](const runtime::wire_message& reply) {
         auto part = store::decode_scan_reply(reply.view());
         if (!part)
-          return refuse(store_error::invalid);
+          return end_with(unexpected{store_error::invalid});
         if (!*part)
-          return worth_a_retry(part->error()) ? retry(part->error()) : refuse(part->error());
-        scan->attempts = 0;
-        routes_[scan->at.slot].in_vain = 0;
-        for (auto& row : (*part)->entries) {
-          scan->bytes += payload_bytes(row);
-          scan->page.entries.push_back(std::move(row));
-        }
-        if (!(*part)->more)
-          return finish();
-        const bool moved = std::tie((*part)->slot, (*part)->after) > std::tie(scan->at.slot, scan->at.after) ||
-                           !(*part)->entries.empty();
-        if (!moved || (*part)->slot >= routes_.size())
-          return refuse(store_error::invalid);
-        scan->at = {(*part)->slot, (*part)->after};
-        // It ended before the page was full: the next slot is another node's.
-        if (scan->at.after.empty() && scan->page.entries.size() < scan->asked.limit &&
-            scan->bytes < store::limits::scan_page_bytes)
-          return scan_node(scan);
-        scan->page.continuation = store::encode_position(scan->at);
-        finish();
+          return worth_a_retry(part->error()) ? retry(part->error()) : end_with(*part);
+        routes_[slot].in_vain = 0;
+        end_with(std::move(*part));
       },
-      [retry, refuse](store_error why, bool again) { again ? retry(why) : refuse(why); });
+      [=](store_error why, bool again) { again ? retry(why) : end_with(unexpected{why}); });
 }
 
 } // namespace glocal::actors

@@ -35,6 +35,12 @@ struct large_cluster : store_cluster {
       REQUIRE(*is_ok);
     }
   }
+  expected<store::scan_page, store::store_error> scan(const std::string& prefix, const std::string& continuation) {
+    std::optional<expected<store::scan_page, store::store_error>> page;
+    for (user->scan(table::user, prefix, 0, continuation, [&](auto got) { page = std::move(got); }); !page;)
+      sim.advance(10ms);
+    return std::move(*page);
+  }
   void watch(contract_copy& copy, table of) {
     (void)user->watch(of, "", [&copy](const store::watch_event& event) { copy.apply(event); });
     sim.run();
@@ -96,6 +102,46 @@ TEST_CASE_METHOD(large_cluster, "a scan takes several pages to get past many row
   const auto second = probe.scan(table::flows, "", 0, first->continuation);
   REQUIRE((second && second->entries.size() == 1));
   CHECK(second->entries[0].key == last);
+}
+
+TEST_CASE_METHOD(large_cluster, "a scan gets through all slots of nodes that are far apart") {
+  // A slot answers in four times the way. Small ones are asked side by side; of the others a page has time for 13.
+  const auto [others, one_way, expected_pages] =
+      GENERATE(Catch::Generators::table<std::size_t, std::chrono::milliseconds, int>(
+          {{0, 20ms, 1}, {0, 140ms, 1}, {store_messages::slot_status::few_rows + 1, 20ms, 3}}));
+  for (store::slot_id slot = 0; slot < ring->slot_count(); ++slot) {
+    fill(table::user, keys_of(slot, table::user, others), "other");
+    fill(table::user, {"wanted" + std::to_string(slot)}, "value");
+  }
+  sim.advance(1s);
+  sim.network().set_faults([by = one_way](const auto&) { return runtime::frame_verdict{.delay = by}; });
+  std::size_t found = 0;
+  int pages = 0;
+  std::string continuation;
+  do {
+    const auto page = scan("wanted", continuation);
+    REQUIRE(page);
+    ++pages;
+    found += page->entries.size();
+    continuation = page->continuation;
+  } while (!continuation.empty());
+  CHECK(found == ring->slot_count());
+  CHECK(pages == expected_pages);
+}
+
+TEST_CASE_METHOD(large_cluster, "a page that is late ends before a slot that does not answer, and the next one fails") {
+  const auto views = registered();
+  const auto primary = [&](store::slot_id slot) { return views.at(slot).view.primary.node.text(); };
+  store::slot_id mute = 2;
+  while (primary(mute) == primary(0) || primary(mute) == primary(1))
+    ++mute;
+  sim.network().set_faults([node = primary(mute)](const runtime::frame_event& frame) -> runtime::frame_verdict {
+    return {frame.from == node && frame.to == "e1", 140ms};
+  });
+  const auto first = scan("", "");
+  REQUIRE(first);
+  CHECK(store::decode_position(first->continuation) == store::scan_position{mute});
+  CHECK_FALSE(scan("", first->continuation));
 }
 
 TEST_CASE_METHOD(large_cluster, "a watcher that falls too far behind loses its stream, and goes on without a gap") {

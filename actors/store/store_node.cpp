@@ -189,13 +189,12 @@ store_node::answer store_node::on_scan(byte_view body) {
     return frame(frame_kind::scan_reply, store::scan_reply{unexpected{store_error::unavailable}});
   if (scans_.size() >= settings_.max_requests)
     return frame(frame_kind::scan_reply, store::scan_reply{unexpected{store_error::overloaded}});
-  decoded->limit = std::clamp<std::uint32_t>(decoded->limit, 1, store::limits::scan_page_entries);
   ++counters_.scans;
   const auto request = new_request();
-  auto& scan = scans_[request];
-  scan.promise = make_response_promise();
-  scan.request = std::move(*decoded);
-  walk_on(request, scan);
+  const auto& scan = scans_[request] = {make_response_promise(), decoded->from, now()};
+  to_slot(decoded->slot,
+          store::scan_event{request, decoded->from, std::move(decoded->prefix), std::move(decoded->after),
+                            std::clamp<std::size_t>(decoded->limit, 1, store::limits::scan_page_entries)});
   return scan.promise;
 }
 
@@ -417,13 +416,6 @@ void store_node::finish_part(store::request_id part, store::slot_id slot, batch_
   batches_.erase(batch);
 }
 
-void store_node::walk_on(store::request_id request, walking_scan& scan) {
-  scan.asked = now();
-  to_slot(scan.request.slot, store::scan_event{request, scan.request.from, scan.request.prefix, scan.request.after,
-                                               scan.request.limit - scan.page.entries.size(),
-                                               store::limits::scan_page_bytes - scan.bytes});
-}
-
 void store_node::handle(store::slot_id slot, store::scan_reply_action& action) {
   if (auto confirmed = snapshots_.extract(action.request)) {
     confirmed.mapped().delegate(shards_[shard_of(slot)], messages::snapshot_slot{slot});
@@ -434,28 +426,16 @@ void store_node::handle(store::slot_id slot, store::scan_reply_action& action) {
     return;
   auto& scan = at->second;
   if (settings_.meters)
-    settings_.meters->record_scan(slot, now() - scan.asked);
-  for (auto& row : action.entries) {
-    scan.bytes += payload_bytes(row);
-    scan.page.entries.push_back(std::move(row));
+    settings_.meters->record_scan(slot, now() - scan.came);
+  store::scan_part part;
+  part.entries = std::move(action.entries);
+  part.is_small = states_[slot] && (states_[slot]->large & store::set_of(scan.from)) == 0;
+  if (const auto next = action.more_after ? slot : slot + 1U; next < states_.size()) {
+    part.more = true;
+    part.slot = static_cast<store::slot_id>(next);
+    part.after = std::move(action.more_after).value_or("");
   }
-  const bool full = scan.page.entries.size() >= scan.request.limit || scan.bytes >= store::limits::scan_page_bytes;
-  const auto next = static_cast<store::slot_id>(slot + 1);
-  // Order is by slot, whoever has it: on to the next one while this node is its primary, too.
-  if (!action.more_after && !full && serves(next)) {
-    scan.request.slot = next;
-    scan.request.after.clear();
-    return walk_on(action.request, scan);
-  }
-  if (action.more_after) {
-    scan.page.more = true;
-    scan.page.slot = slot;
-    scan.page.after = std::move(*action.more_after);
-  } else if (next < states_.size()) {
-    scan.page.more = true;
-    scan.page.slot = next;
-  }
-  scan.promise.deliver(frame(frame_kind::scan_reply, store::scan_reply{std::move(scan.page)}));
+  scan.promise.deliver(frame(frame_kind::scan_reply, store::scan_reply{std::move(part)}));
   scans_.erase(at);
 }
 

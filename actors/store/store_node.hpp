@@ -108,14 +108,10 @@ private:
     std::size_t open = 0;
     bool ended = false;
   };
-  /// A scan that walks from shard to shard until its page is full.
-  struct walking_scan {
+  struct open_scan {
     caf::response_promise promise;
-    store::scan_request request;
-    store::scan_part page;
-    std::size_t bytes = 0;
-    /// When the slot it is at was asked.
-    store::timestamp asked{};
+    store::table from{};
+    store::timestamp came{};
   };
   /// A watch of one client over some slots here.
   struct stream {
@@ -195,7 +191,6 @@ private:
   [[nodiscard]] std::string disk_fault() const;
   [[nodiscard]] bool has_slow_disk() const { return std::ranges::count(told_slow_, transport_.node) > 0; }
   [[nodiscard]] std::string disk_state() const;
-  void walk_on(store::request_id request, walking_scan& scan);
   void end_stream(store::subscription_id id);
   void hold_stream(store::subscription_id id, bool until_taken = false) {
     held_[id] = {now() + store::watch_hold_time, until_taken};
@@ -286,7 +281,7 @@ private:
   store::request_id next_id_ = 0;
   batch_table batches_;
   std::map<store::request_id, joined_lease> renewals_;
-  std::map<store::request_id, walking_scan> scans_;
+  std::map<store::request_id, open_scan> scans_;
   std::map<store::request_id, caf::response_promise> snapshots_;
   std::map<store::subscription_id, stream> streams_;
   std::map<std::string, watcher> watchers_;
