@@ -39,7 +39,7 @@ vnf_monitor::vnf_monitor(caf::actor_config& config, vnf_monitor_settings setting
   status_.vnf_class = settings_.instance.vnf_class;
   // Orders this monitor's reports after those of earlier ones that are still on their way; see get_in_order().
   status_.incarnation = static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch().count());
-  checked_before_ = checks().sent.value();
+  checked_before_ = last_check();
   next_check_ = static_cast<std::uint32_t>(checked_before_) + 1;
   packets_before_ = carried_packets();
   bytes_before_ = carried_bytes();
@@ -60,9 +60,8 @@ caf::behavior vnf_monitor::make_behavior() {
 
 void vnf_monitor::look() {
   delayed_send(this, settings_.health.period, runtime::tick_atom_v);
-  const auto& seen = checks();
-  const bool has_changed =
-      health_.look(driver_->alive(status_.instance), seen.sent.value(), seen.answered.value(), checked_before_);
+  const auto answered = checks().answered.value();
+  const bool has_changed = health_.look(driver_->alive(status_.instance), last_check(), answered, checked_before_);
   send_check();
   const bool is_due = clock().now() - measured_ >= settings_.period;
   if (is_due)
@@ -86,9 +85,17 @@ void vnf_monitor::tell_keeper() {
     send(keeper, instance_turned{settings_.instance, health_.is_up()});
 }
 
+/// The last one that left may have a lower number: a monitor's first, after one that its predecessor had ordered.
+std::uint64_t vnf_monitor::last_check() const noexcept {
+  return std::max(checks().sent.value(), checks().answered.value());
+}
+
 void vnf_monitor::send_check() {
   if (settings_.health.protocol == 0)
     return;
+  // Numbers of checks that the switch has not sent would count as missed. Of several lcores the count is one behind.
+  const auto last = last_check();
+  next_check_ = static_cast<std::uint32_t>(std::clamp<std::uint64_t>(next_check_, last + 1, last + 2));
   const auto order = check_of(settings_.health, settings_.in_arm, settings_.out_arm, next_check_++);
   if (const auto agent = directory_->find(edge_names::switch_agent(settings_.instance.node)))
     send(agent, order);

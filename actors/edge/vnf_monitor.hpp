@@ -49,6 +49,7 @@ public:
 
 private:
   void look();
+  [[nodiscard]] std::uint64_t last_check() const noexcept;
   void send_check();
   void tell_keeper();
   void measure();
