@@ -99,7 +99,7 @@ void story::slow_down() {
   cluster.simulation.network().set_faults([=, this](const runtime::frame_event& frame) {
     return frame.from == edge || frame.to == edge
                ? runtime::frame_verdict{dice_.chance(loss), milliseconds{dice_.below(longest)}}
-               : runtime::frame_verdict{};
+               : runtime::frame_verdict{.delay = distance_};
   });
 }
 

@@ -52,7 +52,7 @@ Answer await(simulated_cluster& cluster, const caf::actor& client, Ask ask) {
   const auto runner = cluster.simulation.system().spawn<errand>(
       client, [&](store::store& at) { ask(at, [&](Answer answer) { out = std::move(answer); }); });
   for (cluster.simulation.run(); !out;)
-    cluster.pass(stride);
+    cluster.wait(stride);
   caf::anon_send_exit(runner, caf::exit_reason::kill);
   cluster.simulation.run();
   return std::move(*out);

@@ -115,6 +115,8 @@ public:
   /// What an actor says of itself; empty when there is none.
   [[nodiscard]] std::map<std::string, std::string> state_of(const std::string& node, const std::string& actor);
 
+  /// Lets time pass while an operator waits for the store.
+  std::function<void(std::chrono::milliseconds)> wait = [this](std::chrono::milliseconds span) { pass(span); };
   /// The first file.
   const node::cluster_config config;
 

@@ -17,6 +17,7 @@ constexpr milliseconds between_questions = 250ms;
 
 story::story(std::uint64_t seed) : dice_{seed}, cluster{draw_cluster(dice_), draw_tuning(dice_), seed, users} {
   users.cluster = &cluster;
+  cluster.wait = [this](milliseconds span) { pass(span); };
   users.is_lost = [this](const std::string& instance) {
     return is_out(instance) || std::ranges::any_of(all_edges, [&](const auto& edge) {
              return is_out(edge) && cluster.machines.at(edge).functions->running.contains(instance);
@@ -38,7 +39,16 @@ story::story(std::uint64_t seed) : dice_{seed}, cluster{draw_cluster(dice_), dra
                             &story::renumber_edge,  &story::resize_edge})
     if (dice_.chance(share))
       mishaps_.push_back(mishap);
+  sim::dice geography{~seed};
+  distance_ = any<milliseconds>(geography, {0ms, 0ms, 0ms, 10ms, 40ms, 80ms});
+  tell("nodes are {} ms apart, one way", distance_.count());
+  lay_network();
   pass(8s);
+}
+
+void story::lay_network() {
+  cluster.simulation.network().set_faults(
+      [delay = distance_](const runtime::frame_event&) { return runtime::frame_verdict{.delay = delay}; });
 }
 
 void story::step() {
@@ -54,7 +64,7 @@ void story::step() {
 void story::mend() {
   tell("all is mended");
   cluster.simulation.network().heal();
-  cluster.simulation.network().set_faults({});
+  lay_network();
   cluster.simulation.release_all();
   users.stuck.clear();
   for (auto& [name, machine] : cluster.machines) {

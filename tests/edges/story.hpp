@@ -32,6 +32,8 @@ private:
     spdlog::debug("{} ms: {}", cluster.now().count(), fmt::format(what, std::forward<Values>(values)...));
   }
   void change_traffic();
+  /// Messages between nodes take `distance_`, and none is lost.
+  void lay_network();
   void excuse();
   /// Until all is mended.
   void put_out(const std::string& what);
@@ -78,6 +80,8 @@ private:
   void remove_service();
 
   sim::dice dice_;
+  /// One way, between any two nodes. It is no mishap, and excuses nothing.
+  std::chrono::milliseconds distance_{0};
   std::vector<void (story::*)()> mishaps_;
   std::chrono::milliseconds next_question_{0}, next_kill_{0};
   std::map<std::string, std::chrono::milliseconds> out_until_;
