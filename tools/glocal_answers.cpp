@@ -20,20 +20,20 @@ using nlohmann::json;
 
 namespace {
 
-constexpr auto ask_timeout = 3s;
-constexpr auto watch_interval = 1s;
+constexpr auto watch_interval = 1s, paging_told_every = 3s;
 constexpr std::size_t most_at_once = 32;
 
 template <class Read>
 std::vector<answer> ask_each(const node::cluster_state& state, const std::vector<std::string>& nodes,
-                             const std::string& target, const std::string& post_body, Read&& read) {
+                             const std::string& target, const std::string& post_body, std::chrono::milliseconds timeout,
+                             Read&& read) {
   std::vector<answer> out(nodes.size());
   const auto ask = [&](std::size_t index) {
     auto& into = out[index];
     into.node = nodes[index];
     const auto where = address_of(state, into.node);
-    const auto said = post_body.empty() ? node::ask_node(where, target, ask_timeout)
-                                        : node::tell_node(where, target, post_body, ask_timeout);
+    const auto said =
+        post_body.empty() ? node::ask_node(where, target, timeout) : node::tell_node(where, target, post_body, timeout);
     if (said) {
       into.reachable = read(into, index, *said);
       if (!into.reachable)
@@ -61,8 +61,9 @@ std::vector<answer> ask_all(const node::cluster_state& state, const std::string&
 }
 
 std::vector<answer> ask_nodes(const node::cluster_state& state, const std::vector<std::string>& nodes,
-                              const std::string& target, const std::string& post_body) {
-  auto out = ask_each(state, nodes, target, post_body, [](answer& into, std::size_t, const std::string& text) {
+                              const std::string& target, const std::string& post_body,
+                              std::chrono::milliseconds timeout) {
+  auto out = ask_each(state, nodes, target, post_body, timeout, [](answer& into, std::size_t, const std::string& text) {
     into.body = json::parse(text, nullptr, false);
     return into.body.is_object();
   });
@@ -75,8 +76,46 @@ std::vector<answer> ask_nodes(const node::cluster_state& state, const std::vecto
 std::vector<answer> ask_nodes(const node::cluster_state& state, const std::vector<std::string>& nodes,
                               const std::string& target,
                               const std::function<bool(std::size_t, const std::string&)>& read) {
-  return ask_each(state, nodes, target, {},
+  return ask_each(state, nodes, target, {}, answer_patience,
                   [&](answer&, std::size_t index, const std::string& text) { return read(index, text); });
+}
+
+answer ask_any(const node::cluster_state& state, const std::vector<std::string>& nodes, const std::string& target,
+               std::chrono::milliseconds timeout) {
+  answer out;
+  for (auto next = nodes.begin(); next != nodes.end() && !out.is_given();) {
+    const auto at_once = next == nodes.begin() ? 1 : std::min<std::ptrdiff_t>(most_at_once, nodes.end() - next);
+    for (auto& one : ask_nodes(state, {next, next + at_once}, target, {}, timeout))
+      if (out.node.empty() || std::pair{one.is_given(), one.reachable} > std::pair{out.is_given(), out.reachable})
+        out = std::move(one);
+    next += at_once;
+  }
+  return out;
+}
+
+int read_pages(const node::cluster_state& state, const std::string& target,
+               const std::function<bool(json& page)>& take) {
+  auto nodes = state.nodes;
+  auto said_at = std::chrono::steady_clock::now();
+  std::string query;
+  for (std::size_t pages = 1;; ++pages) {
+    auto found = ask_any(state, nodes, target + query);
+    if (!found.is_given()) {
+      complain("no node can read the store; " + found.node + (found.reachable ? " says: " : " is unreachable: ") +
+               found.error);
+      return unreachable;
+    }
+    std::ranges::rotate(nodes, std::ranges::find(nodes, found.node));
+    const auto next = at(found.body, {"continuation"});
+    found.body.erase("continuation");
+    if (!take(found.body) || !next.is_string())
+      return done;
+    query = "?continuation=" + query_value(next.get<std::string>());
+    if (const auto now = std::chrono::steady_clock::now(); now - said_at >= paging_told_every) {
+      said_at = now;
+      std::cerr << "glocal: reading " << target << ", page " << pages << '\n';
+    }
+  }
 }
 
 std::string query_value(std::string_view text) {

@@ -5,6 +5,7 @@
 #include "tools/glocal_cells.hpp"
 #include "tools/glocal_commands.hpp"
 
+#include <chrono>
 #include <functional>
 #include <optional>
 #include <string>
@@ -21,20 +22,36 @@ struct answer {
   /// HTTP status of a refusal; 0 when there is none.
   int status = 0;
   std::string error;
+
+  [[nodiscard]] bool is_given() const noexcept { return reachable && status == 0; }
 };
+
+inline constexpr std::chrono::seconds answer_patience{3};
 
 /// Asks all nodes, some at once, in the order of the cluster file. A refusal (this role has no such page) is an empty
 /// answer of a reachable node.
 [[nodiscard]] std::vector<answer> ask_all(const node::cluster_state& state, const std::string& target);
 /// The same of some nodes. @param post_body what is sent along, as POST; empty: GET.
 [[nodiscard]] std::vector<answer> ask_nodes(const node::cluster_state& state, const std::vector<std::string>& nodes,
-                                            const std::string& target, const std::string& post_body = {});
+                                            const std::string& target, const std::string& post_body = {},
+                                            std::chrono::milliseconds timeout = answer_patience);
 
 /// The same by GET, where `read` takes each answer's text: for large ones, which become no JSON values. Called on any
 /// thread, once for each node that answered, with its index; false when the text is not what it should be.
 [[nodiscard]] std::vector<answer> ask_nodes(const node::cluster_state& state, const std::vector<std::string>& nodes,
                                             const std::string& target,
                                             const std::function<bool(std::size_t, const std::string&)>& read);
+
+/// For what all nodes would say alike: asks the first of `nodes`, and when that gives nothing the others, some at once.
+/// @return the first answer that is given; else a refusal, or why the first one is not reached.
+[[nodiscard]] answer ask_any(const node::cluster_state& state, const std::vector<std::string>& nodes,
+                             const std::string& target, std::chrono::milliseconds timeout = answer_patience);
+/// Reads a table of the global state, which is the same at every node, from whichever node can: `take` gets page after
+/// page of `target`, while it says true. Says how far it is when that takes long. @return an exit code; the reason is
+/// printed.
+[[nodiscard]] int read_pages(const node::cluster_state& state, const std::string& target,
+                             const std::function<bool(nlohmann::json& page)>& take);
+
 /// `text` as a value of a query, percent-encoded (RFC 3986 section 2.3).
 [[nodiscard]] std::string query_value(std::string_view text);
 

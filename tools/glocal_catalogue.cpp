@@ -100,6 +100,14 @@ const json* find_instance(const json& body, const std::string& name) {
   return nullptr;
 }
 
+std::string state_of(const json& instance) {
+  auto out = said_text(at(instance, {"phase"}));
+  if (const auto& former = list(at(instance, {"leaves"})); !former.empty())
+    out += " at " + cell(at(instance, {"node"})) + "; what is left of it at " + cell(former.front()) +
+           " goes when that edge answers and is done with it";
+  return out;
+}
+
 /// Until `is_done(row)`; the row is null when the instance is gone. Says on standard error what is under way.
 template <class Done>
 int wait_until(const instance_options& options, Done is_done) {
@@ -116,8 +124,8 @@ int wait_until(const instance_options& options, Done is_done) {
       break;
     if (said_text(at(*body, {"mano"})).empty() && std::exchange(has_mano, false))
       note_absent_mano(*body);
-    if (auto phase = row == nullptr ? std::string{} : said_text(at(*row, {"phase"})); phase != told)
-      std::cerr << "glocal: " << options.instance << " is " << (told = std::move(phase)) << '\n';
+    if (auto state = row == nullptr ? std::string{} : state_of(*row); state != told)
+      std::cerr << "glocal: " << options.instance << " is " << (told = std::move(state)) << '\n';
     if (was_interrupted() || clock::now() >= end) {
       complain("it goes on by itself; 'glocal vnf instances' shows how far it is");
       return was_interrupted() ? interrupted : unreachable;

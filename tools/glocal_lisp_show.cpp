@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <iostream>
+#include <iterator>
 
 namespace glocal::cli {
 namespace {
@@ -16,27 +17,22 @@ using nlohmann::json;
 
 constexpr auto lisp_path = "/api/v1/lisp/";
 
-/// The first node's answer that has one: registrations and subscribers are the same at all of them.
-struct found_answer {
-  json body;
-  int code = unreachable;
-};
-found_answer ask_any_map_server(const node::cluster_state& state, const std::string& target,
-                                const std::string& post = {}) {
+/// Of the first node that answers: any can write it.
+int change_mapping(const node::cluster_state& state, const std::string& target, const std::string& post) {
   std::string why = "no node answers";
   for (const auto& node : state.nodes) {
     const auto answers = ask_nodes(state, {node}, lisp_path + target, post);
     if (answers.front().reachable && answers.front().status == 0)
-      return {answers.front().body, done};
+      return done;
     if (answers.front().reachable) {
       // A refusal would be the same anywhere.
       complain(answers.front().error);
-      return {{}, failed};
+      return failed;
     }
     why = answers.front().error;
   }
   complain(why);
-  return {};
+  return unreachable;
 }
 
 std::string eid_text(const json& row) {
@@ -56,16 +52,22 @@ std::string locators_text(const json& row) {
 int shown(const view_options& options, const std::string& target, const char* member,
           const std::vector<std::string>& header, const std::function<std::vector<std::string>(const json&)>& row) {
   return repeated(options, [&](const node::cluster_state& state) {
-    auto answer = ask_any_map_server(state, target);
-    if (answer.code != done)
-      return answer.code;
+    auto all = json::object();
+    const auto code = read_pages(state, lisp_path + target, [&](json& page) {
+      for (const auto& [name, rows] : page.items())
+        if (rows.is_array())
+          std::ranges::move(rows, std::back_inserter(*all.emplace(name, json::array()).first));
+      return true;
+    });
+    if (code != done)
+      return code;
     clear_screen(options);
     if (options.format == output::json) {
-      std::cout << dump(answer.body, options.watch);
+      std::cout << dump(all, options.watch);
       return static_cast<int>(done);
     }
     table out{header};
-    for (const auto& one : list(at(answer.body, {member})))
+    for (const auto& one : list(at(all, {member})))
       out.add(row(one));
     std::cout << out.text();
     return static_cast<int>(done);
@@ -135,7 +137,7 @@ int lisp_map(const lisp_map_options& options) {
   if (!options.map_resolver.empty())
     body["map_resolver"] = options.map_resolver;
   const bool ends = options.rlocs.empty() && options.map_resolver.empty();
-  return ask_any_map_server(*found.state, ends ? "unmap" : "map", body.dump()).code;
+  return change_mapping(*found.state, ends ? "unmap" : "map", body.dump());
 }
 
 } // namespace glocal::cli

@@ -1,4 +1,4 @@
-// status, chain, flow: what the nodes of a running cluster say, gathered and rendered. A field a node does not send is
+// status: what the nodes of a running cluster say, gathered and rendered. A field a node does not send is
 // shown as '-'; a node that does not answer makes the answer partial.
 
 #include "base/escape.hpp"
@@ -156,139 +156,10 @@ int status_once(const view_options& options, const node::cluster_state& state) {
   return code_of(answers);
 }
 
-/// Records of one list all nodes have a part of, each once, ordered by `key`.
-struct gathered {
-  json records = json::array();
-  int code = done;
-};
-
-gathered gather(const node::cluster_state& state, const std::string& name, const char* key) {
-  const auto answers = ask_all(state, "/api/v1/" + name);
-  gathered out;
-  out.code = code_of(answers);
-  std::map<json, json> by_key;
-  for (const auto& one : answers)
-    for (const auto& record : list(at(one.body, {name.c_str()})))
-      if (const auto& id = at(record, {key}); !id.is_null())
-        by_key.emplace(json::array({id, at(record, {"tenant"})}), record);
-  for (auto& [id, record] : by_key)
-    out.records.push_back(std::move(record));
-  return out;
-}
-
-gathered gather_paths(const node::cluster_state& state) {
-  return gather(state, "paths", "id");
-}
-gathered gather_flows(const node::cluster_state& state) {
-  return gather(state, "flows", "tuple");
-}
-
-const json& chain_of(const json& paths, const json& id) {
-  static const json nothing;
-  for (const auto& path : paths)
-    if (at(path, {"id"}) == id)
-      return at(path, {"instances"});
-  return nothing;
-}
-
-std::string arrows(const json& instances) {
-  std::string out;
-  for (const auto& one : list(instances))
-    if (one != "-") // of a branch that the path's flows do not take
-      out += (out.empty() ? "" : " > ") + (one == json("") ? "(bypassed)" : cell(one));
-  return out.empty() ? "-" : out;
-}
-
-void print_flows(const json& flows, const json& paths) {
-  table out{{"FLOW", "TENANT", "SERVICE", "INITIATOR", "PATH", "CHAIN"}};
-  for (const auto& flow : flows)
-    out.add({cell(at(flow, {"tuple"})), cell(at(flow, {"tenant"})), cell(at(flow, {"service"})),
-             cell(at(flow, {"initiator"})), cell(at(flow, {"path"})), arrows(chain_of(paths, at(flow, {"path"})))});
-  std::cout << out.text();
-}
-
 } // namespace
 
 int status(const view_options& options) {
   return repeated(options, [&](const node::cluster_state& state) { return status_once(options, state); });
-}
-
-int chain_list(const view_options& options) {
-  const auto found = find_running(options.cluster);
-  if (!found.state)
-    return found.code;
-  const auto paths = gather_paths(*found.state);
-  if (options.format == output::json) {
-    std::cout << dump({{"paths", paths.records}}, false);
-    return paths.code;
-  }
-  const auto flows = gather_flows(*found.state);
-  table out{{"ID", "SERVICE", "CHAIN", "VERSION", "FLOWS"}};
-  for (const auto& path : paths.records) {
-    const auto& id = at(path, {"id"});
-    const auto crossing = std::count_if(flows.records.begin(), flows.records.end(),
-                                        [&](const auto& flow) { return at(flow, {"path"}) == id; });
-    out.add({cell(id), cell(at(path, {"service"})), arrows(at(path, {"instances"})), cell(at(path, {"version"})),
-             std::to_string(crossing)});
-  }
-  std::cout << out.text();
-  return worse(paths.code, flows.code);
-}
-
-int chain_show(const view_options& options, const std::string& id) {
-  const auto found = find_running(options.cluster);
-  if (!found.state)
-    return found.code;
-  const auto paths = gather_paths(*found.state), flows = gather_flows(*found.state);
-  const auto code = worse(paths.code, flows.code);
-  const auto path = std::find_if(paths.records.begin(), paths.records.end(),
-                                 [&](const auto& one) { return cell(at(one, {"id"})) == id; });
-  if (path == paths.records.end()) {
-    complain("there is no path " + id);
-    return code == done ? static_cast<int>(no_match) : code;
-  }
-  json crossing = json::array();
-  for (const auto& flow : flows.records)
-    if (at(flow, {"path"}) == at(*path, {"id"}))
-      crossing.push_back(flow);
-  if (options.format == output::json) {
-    auto out = *path;
-    out["flows"] = crossing;
-    std::cout << dump(out, false);
-    return code;
-  }
-  std::cout << "path " << id << " of service " << cell(at(*path, {"service"})) << ", version "
-            << cell(at(*path, {"version"})) << "\n  " << arrows(at(*path, {"instances"})) << "\n\n";
-  print_flows(crossing, paths.records);
-  return code;
-}
-
-int flow_list(const view_options& options) {
-  return flow_show(options, "");
-}
-
-int flow_show(const view_options& options, const std::string& text) {
-  const auto found = find_running(options.cluster);
-  if (!found.state)
-    return found.code;
-  const auto flows = gather_flows(*found.state);
-  auto code = flows.code;
-  json matching = json::array();
-  for (const auto& flow : flows.records)
-    if (cell(at(flow, {"tuple"})).find(text) != std::string::npos)
-      matching.push_back(flow);
-  if (options.format == output::json) {
-    std::cout << dump({{"flows", matching}}, false);
-  } else {
-    const auto paths = gather_paths(*found.state);
-    code = worse(code, paths.code);
-    print_flows(matching, paths.records);
-  }
-  if (!text.empty() && matching.empty() && code == done) {
-    complain("no flow has '" + text + "' in it");
-    return no_match;
-  }
-  return code;
 }
 
 } // namespace glocal::cli

@@ -24,7 +24,7 @@ using clock = std::chrono::steady_clock;
 
 namespace {
 
-constexpr auto retry_pause = 100ms;
+constexpr auto retry_pause = 100ms, look_for_life = 1000ms;
 /// A node says something at least every 10 s.
 constexpr auto stream_silence = 25s;
 
@@ -105,6 +105,12 @@ std::optional<store_nodes> store_nodes::find(const store_options& options, int& 
     complain("node " + first + " can't be asked: " + address_of(*found.state, first).obstacle);
     code = unreachable;
     return std::nullopt;
+  }
+  // One that stands still takes a connection and says nothing: a write sent there could not be repeated elsewhere.
+  if (nodes->size() > 1) {
+    const auto wait = std::min(milliseconds_of(options.timeout_s / 2), look_for_life);
+    if (const auto alive = ask_any(*found.state, *nodes, "/api/v1", wait); alive.is_given())
+      std::ranges::rotate(*nodes, std::ranges::find(*nodes, alive.node));
   }
   return store_nodes{*found.state, std::move(*nodes), options.timeout_s};
 }

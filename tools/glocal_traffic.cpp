@@ -3,6 +3,7 @@
 #include "tools/glocal_answers.hpp"
 #include "tools/glocal_catalogue.hpp"
 #include "tools/glocal_clusters.hpp"
+#include "tools/glocal_flows.hpp"
 #include "tools/glocal_foretell.hpp"
 #include "tools/glocal_table.hpp"
 #include "tools/trace_view.hpp"
@@ -18,12 +19,9 @@ using nlohmann::json;
 
 namespace {
 
-/// Of the first node that answers: what all of them would say.
-json ask_any(const node::cluster_state& state, const std::string& target) {
-  for (const auto& node : state.nodes)
-    if (auto answers = ask_nodes(state, {node}, "/api/v1/" + target); answers[0].reachable && answers[0].error.empty())
-      return std::move(answers[0].body);
-  return {};
+/// Empty when no node can say.
+json said_by_any(const node::cluster_state& state, const std::string& target) {
+  return ask_any(state, state.nodes, "/api/v1/" + target).body;
 }
 
 /// The same connection from a port that hardly any has: the edge knows the flow itself, and would not decide it again.
@@ -48,7 +46,8 @@ int top_once(const top_options& options, const node::cluster_state& state) {
     // One that did not answer the first time would show all it ever did as of now.
     if (before[i].reachable && after[i].reachable)
       samples.push_back({after[i].node, before[i].body, after[i].body});
-  const traffic_context context{ask_any(state, "catalogue"), ask_any(state, "instances"), ask_any(state, "links")};
+  const traffic_context context{said_by_any(state, "catalogue"), said_by_any(state, "instances"),
+                                said_by_any(state, "links")};
   const auto summary = traffic_summary(samples, context, seconds);
   clear_screen(options.view);
   if (options.view.format == output::json)
@@ -71,32 +70,29 @@ int chain_explain(const view_options& options, const std::string& text) {
   const auto found = find_running(options.cluster);
   if (!found.state)
     return found.code;
-  const auto flows = ask_any(*found.state, "flows");
-  const json* flow = nullptr;
-  for (const auto& each : list(at(flows, {"flows"})))
-    if (cell(at(each, {"tuple"})).find(text) != std::string::npos) {
-      if (flow != nullptr) {
-        complain("several flows have '" + text + "' in them; 'glocal flow show " + text + "' lists them");
-        return usage;
-      }
-      flow = &each;
-    }
-  if (flow == nullptr) {
+  const auto flows = list_flows(*found.state, with_in_tuple(text));
+  if (flows.code == unreachable)
+    return flows.code;
+  if (flows.records.size() > 1) {
+    complain("several flows have '" + text + "' in them; 'glocal flow show " + text + "' lists them");
+    return usage;
+  }
+  if (flows.records.empty()) {
     complain("no flow has '" + text + "' in it; 'glocal trace --simulate' says what would become of one");
     return no_match;
   }
-  json path;
-  const auto paths = ask_any(*found.state, "paths");
-  for (const auto& each : list(at(paths, {"paths"})))
-    if (at(each, {"id"}) == at(*flow, {"path"}))
-      path = each;
-  const auto instances = ask_any(*found.state, "instances");
+  const auto& flow = flows.records.front();
+  const auto paths = list_paths(*found.state, [&](const json& each) { return at(each, {"id"}) == at(flow, {"path"}); });
+  if (paths.code != done)
+    return paths.code;
+  const auto path = paths.records.empty() ? json{} : paths.records.front();
+  const auto instances = said_by_any(*found.state, "instances");
   json chain = json::array();
   for (const auto& name : list(at(path, {"instances"})))
     for (const auto& each : list(at(instances, {"instances"})))
       if (at(each, {"name"}) == name)
         chain.push_back(each);
-  const auto tuple = cell(at(*flow, {"tuple"})), initiator = cell(at(*flow, {"initiator"}));
+  const auto tuple = cell(at(flow, {"tuple"})), initiator = cell(at(flow, {"initiator"}));
   trace_options asking;
   asking.cluster = options.cluster;
   asking.format = options.format;
@@ -104,11 +100,11 @@ int chain_explain(const view_options& options, const std::string& text) {
   int code = done;
   const auto now = foretell(asking, like(tuple), code);
   if (options.format == output::json) {
-    std::cout << dump({{"flow", *flow}, {"path", path}, {"chain", chain}, {"now", now.value_or(json{})}}, false);
+    std::cout << dump({{"flow", flow}, {"path", path}, {"chain", chain}, {"now", now.value_or(json{})}}, false);
     return code;
   }
-  std::cout << tuple << "\nservice " << cell(at(*flow, {"service"})) << ", decided by " << initiator << " (version "
-            << cell(at(*flow, {"version"})) << "), on path " << cell(at(*flow, {"path"})) << " (version "
+  std::cout << tuple << "\nservice " << cell(at(flow, {"service"})) << ", decided by " << initiator << " (version "
+            << cell(at(flow, {"version"})) << "), on path " << cell(at(flow, {"path"})) << " (version "
             << cell(at(path, {"version"})) << "):\n\n";
   table out{{"INSTANCE", "CLASS", "EDGE", "PHASE", "HEALTHY", "FLOWS"}};
   for (const auto& each : chain)

@@ -28,8 +28,8 @@ using namespace std::chrono_literals;
 
 namespace {
 
-/// A scan of every slot of every node, with a store node down in between.
-constexpr auto scan_timeout = 10s;
+/// Long enough for another node to take a slot over.
+constexpr auto mapping_write_time = 5s;
 constexpr auto stats_timeout = 1s;
 /// How long a busy actor may keep the status waiting.
 constexpr auto refresh_patience = 250ms;
@@ -133,7 +133,8 @@ json change_mapping(caf::actor_system& system, const runtime::transport& transpo
     throw std::runtime_error{"the store client is not running"};
   store::batch_reply answer{unexpected{store::store_error::timeout}};
   caf::scoped_actor self{system};
-  self->request(client, scan_timeout, actors::store_messages::execute{{std::move(*operation)}, scan_timeout / 2})
+  self->request(client, 2 * mapping_write_time,
+                actors::store_messages::execute{{std::move(*operation)}, mapping_write_time})
       .receive([&](actors::store_messages::executed& done) { answer = std::move(done.reply); },
                [](const caf::error&) {});
   if (!answer)
@@ -173,7 +174,7 @@ api_handlers make_api(caf::actor_system& system, runtime::transport transport, s
                       store::slot_id slot_count) {
   const auto shared = std::make_shared<const status_sources>(std::move(sources));
   const auto via = std::make_shared<const runtime::transport>(std::move(transport));
-  const auto caller = std::make_shared<const store_caller>(system, *via);
+  const store_caller caller{system, *via};
   const auto records = [shared] { return fresh_records(shared->actors, refresh_patience); };
   auto& actors = dynamic_cast<const runtime::system_config&>(system.config()).observatory();
   api_handlers out;
@@ -181,10 +182,6 @@ api_handlers make_api(caf::actor_system& system, runtime::transport transport, s
       {"status", [&system, via, shared, records] { return node_status(*shared, records(), peer_stats(system, *via)); }},
       {"deadletters", [via, shared] { return dead_letters_json(all_letters(*via, shared->actors)); }},
       {"counters", [shared] { return counters_json(*shared); }},
-      {"flows", [caller] { return flows_json(caller->read_table(store::table::flows)); }},
-      {"paths", [caller] { return paths_json(caller->read_table(store::table::paths)); }},
-      {"lisp/registrations", [caller] { return registrations_json(caller->read_table(store::table::mappings)); }},
-      {"lisp/subscribers", [caller] { return subscribers_json(caller->read_table(store::table::subscriptions)); }},
       {"lisp/requesters", [&system, via, shared] { return read_requesters(system, *via, shared->self.name); }},
       {"traffic", [shared, records] { return traffic_json(*shared, records()); }},
       {"log", log_json},
@@ -197,6 +194,12 @@ api_handlers make_api(caf::actor_system& system, runtime::transport transport, s
       return store_report({shared->self.name, shared->self.failure_domain}, slot_count,
                           shared->store_is_etcd ? shared->store_register : std::string{}, records());
     };
+  out.get_call = {
+      {"flows", page_by_page(caller, store::table::flows, flows_json)},
+      {"paths", page_by_page(caller, store::table::paths, paths_json)},
+      {"lisp/registrations", page_by_page(caller, store::table::mappings, registrations_json)},
+      {"lisp/subscribers", page_by_page(caller, store::table::subscriptions, subscribers_json)},
+  };
   out.post = {
       {"actors/kill", [shared](const json& body) { return kill_actor(shared->actors, body); }},
       {"actors/trace", [&actors](const json& body) { return start_actor_trace(actors, body); }},

@@ -130,7 +130,8 @@ public:
 
 private:
   catalogue read() const {
-    return {store_.read_table(store::table::catalogue), store_.read_table(store::table::instances)};
+    const auto rows = store_.read_tables({store::table::catalogue, store::table::instances});
+    return {rows[0], rows[1]};
   }
 
   api_answer change(const std::string& text, const std::string& file, bool dry_run) const {

@@ -92,9 +92,10 @@ public:
       : store_{system, std::move(transport)}, config_{config} {}
 
   api_answer list() const {
-    const auto now = read();
+    const auto rows = store_.read_tables({store::table::catalogue, store::table::instances, store::table::status});
+    const catalogue now{rows[0], rows[1]};
     std::map<std::string, model::instance_status> seen;
-    for (const auto& entry : store_.read_table(store::table::status))
+    for (const auto& entry : rows[2])
       if (auto status = model::decode<model::instance_status>(entry.value))
         seen.insert_or_assign(status->instance, std::move(*status));
     ordered_json out{{"mano", now.active_mano}, {"instances", ordered_json::array()}};
@@ -120,7 +121,7 @@ public:
 
   api_answer links() const {
     ordered_json out{{"links", ordered_json::array()}};
-    for (const auto& entry : store_.read_table(store::table::links))
+    for (const auto rows = store_.read_tables({store::table::links}); const auto& entry : rows.front())
       if (const auto link = model::decode<model::link_state>(entry.value))
         out["links"].push_back(
             {{"from", link->from}, {"to", link->to}, {"delay_us", link->delay_us}, {"loss", link->loss}});
@@ -188,7 +189,8 @@ private:
   }
 
   catalogue read() const {
-    return {store_.read_table(store::table::catalogue), store_.read_table(store::table::instances)};
+    const auto rows = store_.read_tables({store::table::catalogue, store::table::instances});
+    return {rows[0], rows[1]};
   }
   store::op_result execute(store::operation operation) const {
     auto done = store_.execute({std::move(operation)}, instance_write_time);

@@ -1,7 +1,7 @@
 #include "node/daemon/store_api.hpp"
 
+#include "base/base64.hpp"
 #include "base/random.hpp"
-#include "node/daemon/store_caller.hpp"
 #include "node/daemon/store_requests.hpp"
 #include "node/daemon/store_watches.hpp"
 
@@ -40,12 +40,15 @@ api_answer run_batch(const store_caller& caller, store_request request) {
   return answer_of(*reply, form);
 }
 
-api_answer run_scan(const store_caller& caller, store_scan request) {
-  const auto [within, form] = request.manner;
-  const auto reply = caller.ask<messages::scanned>(
-      messages::scan{request.from, std::move(request.prefix), std::move(request.continuation), request.limit, within},
-      within);
-  return reply ? answer_of(*reply, form) : answer_of(reply.error());
+expected<store::scan_page, store::store_error> read_page(const store_caller& caller, const store_scan& request) {
+  const auto within = request.manner.within;
+  return caller.ask<messages::scanned>(
+      messages::scan{request.from, request.prefix, request.continuation, request.limit, within}, within);
+}
+
+api_answer run_scan(const store_caller& caller, const store_scan& request) {
+  const auto reply = read_page(caller, request);
+  return reply ? answer_of(*reply, request.manner.form) : answer_of(reply.error());
 }
 
 store::lease_id new_lease() {
@@ -110,6 +113,21 @@ void run_watch(const store_caller& caller, store_watch what, const std::shared_p
 }
 
 } // namespace
+
+std::function<api_answer(const api_call&)> page_by_page(store_caller caller, store::table of,
+                                                        nlohmann::json (*shown)(const std::vector<store::entry>&)) {
+  return [caller = std::move(caller), of, shown](const api_call& call) {
+    auto query = call.query;
+    query["table"] = store::name(of);
+    const auto page = read_page(caller, parse_scan(query));
+    if (!page)
+      return answer_of(page.error());
+    auto out = shown(page->entries);
+    if (!page->continuation.empty())
+      out["continuation"] = to_base64url(page->continuation);
+    return api_answer{200, out.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)};
+  };
+}
 
 void add_store_api(api_handlers& to, caf::actor_system& system, runtime::transport transport,
                    store::slot_id slot_count) {

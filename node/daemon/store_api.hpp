@@ -3,6 +3,7 @@
 // reaches the slots through this node's store client, as the node's own actors do.
 
 #include "node/daemon/http_api.hpp"
+#include "node/daemon/store_caller.hpp"
 #include "runtime/transport.hpp"
 #include "store/types.hpp"
 
@@ -13,5 +14,9 @@ namespace glocal::node {
 /// Adds the routes. REQUIRES: `system` outlives the handlers; store_watches is registered.
 void add_store_api(api_handlers& to, caf::actor_system& system, runtime::transport transport,
                    store::slot_id slot_count);
+
+/// A route that is `store/scan` of one table, with its rows as `shown` makes a JSON object of them.
+[[nodiscard]] std::function<api_answer(const api_call&)>
+page_by_page(store_caller caller, store::table of, nlohmann::json (*shown)(const std::vector<store::entry>&));
 
 } // namespace glocal::node

@@ -51,8 +51,9 @@ public:
     return ask<actors::store_messages::executed>(
         actors::store_messages::execute{std::move(operations), within, at_most_once}, within);
   }
-  /// All entries of a table, up to store_view::max_entries. Throws api_refusal 503: another node may know.
-  [[nodiscard]] std::vector<store::entry> read_table(store::table table) const;
+  /// All entries of each of some tables, which are read side by side. Throws api_refusal 503: another node may know;
+  /// 500: one has more than store_view::max_entries.
+  [[nodiscard]] std::vector<std::vector<store::entry>> read_tables(const std::vector<store::table>& tables) const;
 
 private:
   caf::actor_system& system_;

@@ -182,12 +182,15 @@ except TimeoutError: print("nothing")
         watching.wait(timeout=PATIENCE_S)
         self.glocal("down")
 
-    def test_flows_and_chains_are_gathered_from_all_nodes(self):
+    def test_flows_and_chains_are_read_page_by_page_from_a_node_that_can(self):
         path = {"id": 4, "service": "web", "instances": ["fw-1", "opt-2"], "version": 1}
         flow = {"tuple": "tcp 10.1.0.7:5001 > 203.0.113.9:80", "tenant": 0, "service": "web", "initiator": "sub-edge", "path": 4}
         other = {**flow, "tuple": "tcp 10.1.0.7:5002 > 203.0.113.9:80"}
-        for store, flows in (("store1", [flow]), ("store2", [flow, other])):
-            (self.stub_dir / f"{store}.json").write_text(json.dumps({"/api/v1/paths": {"paths": [path]}, "/api/v1/flows": {"flows": flows}}))
+        cut_off = {"status": 504, "error": "no answer in time"}
+        pages = {"store1": {"/api/v1/paths": {"paths": [path]}, "/api/v1/flows": {"flows": [other], "continuation": "2"}, "/api/v1/flows?continuation=2": cut_off},
+                 "store2": {"/api/v1/flows?continuation=2": {"flows": [], "continuation": "3"}, "/api/v1/flows?continuation=3": {"flows": [flow]}}}
+        for store, its in pages.items():
+            (self.stub_dir / f"{store}.json").write_text(json.dumps(its))
         self.up()
         self.assertEqual(json.loads(self.glocal("flow", "ls", "-o", "json").stdout), {"flows": [flow, other]})
         self.assertEqual(json.loads(self.glocal("chain", "ls", "-o", "json").stdout), {"paths": [path]})
@@ -197,6 +200,26 @@ except TimeoutError: print("nothing")
         shown = self.glocal("flow", "show", "10.1.0.7:5002").stdout.splitlines()
         self.assertEqual([row.split() for row in shown[1:]], [f"{other['tuple']} 0 web sub-edge 4 fw-1 > opt-2".split()])
         self.assertIn("no flow", self.glocal("flow", "show", "192.0.2.1", expect=6).stderr)
+        self.glocal("down")
+
+    def test_a_store_that_nobody_can_read_is_not_taken_for_an_empty_one(self):
+        refusals = {f"/api/v1/{name}": {"status": 504, "error": "no answer in time"} for name in ("flows", "paths", "lisp/registrations")}
+        (self.stub_dir / "sub-edge.json").write_text(json.dumps(refusals))
+        self.up()
+        for command in ("flow ls", "flow ls -o json", "flow show 10.1.0.7", "chain ls", "chain show 4", "chain explain 10.1.0.7", "lisp registrations"):
+            done = self.glocal(*command.split(), expect=5)
+            self.assertRegex(done.stderr, "no node can read the store; sub-edge says: .*no answer in time")
+            self.assertEqual(done.stdout, "")
+        self.glocal("down")
+
+    def test_of_more_flows_than_are_listed_each_is_counted_and_found(self):
+        flows = [{"tuple": f"flow {number:06}", "path": 4} for number in range(250_001)]
+        (self.stub_dir / "sub-edge.json").write_text(json.dumps({"/api/v1/paths": {"paths": [{"id": 4}]}, "/api/v1/flows": {"flows": flows}}))
+        self.up()
+        listed = self.glocal("flow", "ls", expect=7)
+        self.assertEqual((listed.stdout.count("flow "), "there are more flows" in listed.stderr), (250_000, True))
+        self.assertIn("flow 250000", self.glocal("flow", "show", "250000").stdout)
+        self.assertIn("250001", self.glocal("chain", "ls").stdout)
         self.glocal("down")
 
     def test_status_says_what_nodes_say_and_which_do_not_answer(self):

@@ -1,7 +1,8 @@
 #!/usr/bin/python3
 """A stand-in for glocald in the tests of the launcher and the command line: answers GET on its Unix socket with canned
 JSON and does nothing else. Behaviour is chosen by files in $STUB_DIR: NODE.fails (exits at once, saying so), NODE.slow
-(never ready), NODE.json (what /api/v1/status says beside the basics)."""
+(never ready), NODE.json (answers by path, each with its "status" unless that is 200; of
+/api/v1/status what it says beside the basics)."""
 
 import argparse
 import http.server
@@ -38,7 +39,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 pages.setdefault(path, {}).update(more)
         found = self.path in pages
         body = json.dumps(pages.get(self.path, {"error": "no such resource"})).encode()
-        self.send_response(200 if found else 404)
+        self.send_response(pages[self.path].get("status", 200) if found else 404)
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body)

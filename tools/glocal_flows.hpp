@@ -1,0 +1,26 @@
+#pragma once
+// Flows and paths of the global state, for the commands that show them.
+
+#include "node/launcher/cluster_state.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include <functional>
+#include <string>
+
+namespace glocal::cli {
+
+struct listing {
+  /// As the API has them, by their tuples or ids.
+  nlohmann::json records;
+  /// `partial`: they were too many to keep; `unreachable`: the store could not be read to its end. Either is printed.
+  int code = 0;
+};
+using record_filter = std::function<bool(const nlohmann::json&)>;
+
+/// Cost: a read of the whole table.
+[[nodiscard]] listing list_paths(const node::cluster_state& state, const record_filter& is_wanted);
+[[nodiscard]] listing list_flows(const node::cluster_state& state, const record_filter& is_wanted);
+[[nodiscard]] record_filter with_in_tuple(const std::string& text);
+
+} // namespace glocal::cli
