@@ -20,10 +20,10 @@ using store::watch_event;
 
 namespace {
 
-/// Pause before asking a store again that did not grant: its nodes may still be starting.
+/// Pause before asking a store again that did not grant or renew: its nodes may still be starting.
 constexpr std::chrono::milliseconds grant_pause{500};
 
-/// Three renewals per ttl: two may be lost.
+/// One that fails has taken its whole deadline, so the next one does not wait for its turn.
 constexpr int renewals_per_ttl = 3;
 
 /// Of further visitors, the next packets ask again.
@@ -101,7 +101,8 @@ void edge_controller::renew_lease() {
     }
     if (!renewed)
       note_error("lease not renewed: " + std::string{store::name(renewed.error())});
-    delayed_send(this, settings_.lease_ttl / renewals_per_ttl, runtime::tick_atom_v);
+    const auto period = settings_.lease_ttl / renewals_per_ttl;
+    delayed_send(this, renewed ? period : std::min(period, grant_pause), runtime::tick_atom_v);
     keep_eids();
   });
 }

@@ -208,6 +208,26 @@ TEST_CASE("a row of the edge's former process hangs on this one's lease, also wh
   CHECK(w.execute(store::get_op{store::table::flows, key}).found->lease == w.lease);
 }
 
+TEST_CASE("an edge keeps its lease when two renewals in a row are lost") {
+  world_with_flow w;
+  const auto row = [&] { return w.execute(store::get_op{store::table::flows, model::keys::flow(0, w.end.forward)}); };
+  const auto before = row().found.value();
+  w.pass(5s); // the write has given the lease time, too
+  int to_lose = 2;
+  store::timestamp until{};
+  w.simulation.network().set_faults([&](const runtime::frame_event& frame) -> runtime::frame_verdict {
+    if (frame.kind != static_cast<std::uint16_t>(store::frame_kind::lease_request))
+      return {};
+    if (w.simulation.now() >= until && to_lose-- > 0)
+      until = w.simulation.now() + actor_store::options{}.deadline;
+    return {w.simulation.now() < until};
+  });
+  w.pass(20s);
+  w.simulation.network().set_faults({});
+  CHECK(to_lose < 0);
+  CHECK(row().found == before);
+}
+
 TEST_CASE("a flow that meets the row of an earlier one has its own when that was being erased") {
   world_with_flow w;
   const auto tuple = parse_five_tuple(second).value();
