@@ -116,7 +116,8 @@ TEST_CASE("an answer that leads nowhere, or back, is refused") {
   page_builder subject{{3, "k"}, 10, 64};
   const auto to = GENERATE(scan_position{3, "k"}, scan_position{2, "z"}, scan_position{64});
   subject.take(3, scan_part{{}, true, to.slot, to.after});
-  CHECK(std::move(subject).finish().error() == store_error::invalid);
+  const auto page = std::move(subject).finish();
+  CHECK(page.error() == store_error::invalid);
 }
 
 } // namespace

@@ -105,7 +105,7 @@ int read_pages(const node::cluster_state& state, const std::string& target,
                found.error);
       return unreachable;
     }
-    std::ranges::rotate(nodes, std::ranges::find(nodes, found.node));
+    std::rotate(nodes.begin(), std::ranges::find(nodes, found.node), nodes.end());
     const auto next = at(found.body, {"continuation"});
     found.body.erase("continuation");
     if (!take(found.body) || !next.is_string())

@@ -110,7 +110,7 @@ std::optional<store_nodes> store_nodes::find(const store_options& options, int& 
   if (nodes->size() > 1) {
     const auto wait = std::min(milliseconds_of(options.timeout_s / 2), look_for_life);
     if (const auto alive = ask_any(*found.state, *nodes, "/api/v1", wait); alive.is_given())
-      std::ranges::rotate(*nodes, std::ranges::find(*nodes, alive.node));
+      std::rotate(nodes->begin(), std::ranges::find(*nodes, alive.node), nodes->end());
   }
   return store_nodes{*found.state, std::move(*nodes), options.timeout_s};
 }
