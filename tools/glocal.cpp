@@ -171,7 +171,7 @@ int main(int argc, char** argv) {
   auto* flow =
       command(app, "flow", "Show the flows in the global state", "  glocal flow ls\n  glocal flow show 10.1.0.7:51514");
   flow->require_subcommand(1);
-  sub = command(*flow, "ls", "List all flows", "  glocal flow ls\n  glocal flow ls -o json");
+  sub = command(*flow, "ls", "List the flows, 250,000 at most", "  glocal flow ls\n  glocal flow ls -o json");
   add_cluster(sub, view.cluster);
   add_format(sub, view.format);
   sub->callback([&] { result = flow_list(view); });

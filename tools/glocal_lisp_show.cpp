@@ -22,7 +22,7 @@ int change_mapping(const node::cluster_state& state, const std::string& target, 
   std::string why = "no node answers";
   for (const auto& node : state.nodes) {
     const auto answers = ask_nodes(state, {node}, lisp_path + target, post);
-    if (answers.front().reachable && answers.front().status == 0)
+    if (answers.front().is_given())
       return done;
     if (answers.front().reachable) {
       // A refusal would be the same anywhere.

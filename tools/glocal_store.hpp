@@ -80,8 +80,8 @@ int store_rebalance(const store_steer_options& options);
 /// The nodes of a running cluster as one way to its store.
 class store_nodes {
 public:
-  /// It begins with a node that has just answered. Nothing, and the reason printed, when there is no such cluster or
-  /// node.
+  /// It begins with a node that has just answered, if one has. Nothing, and the reason printed, when there is no such
+  /// cluster or node.
   [[nodiscard]] static std::optional<store_nodes> find(const store_options& options, int& code);
 
   struct reply {

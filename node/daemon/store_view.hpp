@@ -1,5 +1,5 @@
 #pragma once
-// Reads whole tables of the global state for people: GET /api/v1/flows and /api/v1/paths.
+// Reads whole tables of the global state for people: the catalogue, instances, their status, and links.
 
 #include "actors/store/actor_store.hpp"
 #include "runtime/observed.hpp"
