@@ -37,7 +37,6 @@ vnf_monitor::vnf_monitor(caf::actor_config& config, vnf_monitor_settings setting
       directory_{std::move(directory)}, store_{*this, std::move(store_client)}, health_{settings_.health} {
   status_.instance = settings_.instance.name;
   status_.vnf_class = settings_.instance.vnf_class;
-  // Orders this monitor's reports after those of earlier ones that are still on their way; see get_in_order().
   status_.incarnation = static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch().count());
   checked_before_ = last_check();
   next_check_ = static_cast<std::uint32_t>(checked_before_) + 1;
@@ -51,8 +50,8 @@ caf::behavior vnf_monitor::make_behavior() {
   look();
   return caf::message_handler{
       [this](runtime::tick_atom) { look(); },
-      // The lease took the published status with it.
-      [this](const lease_regained&) { published_.reset(); },
+      // The lease took the published status with it, and the instance may have gone elsewhere meanwhile.
+      [this](const lease_regained&) { is_in_charge_ = false; },
       [this](const keeper_started&) { tell_keeper(); },
   }
       .or_else(store_.handler());
@@ -75,6 +74,8 @@ void vnf_monitor::look() {
     else
       spdlog::warn("instance {} is down: {}", status_.instance, status_.problem);
   }
+  if (is_due && is_in_charge_ && clock().now() - reviewed_ >= settings_.review_period)
+    review();
   if (has_changed || is_due)
     publish();
 }
@@ -128,14 +129,13 @@ std::uint64_t vnf_monitor::carried_bytes() const noexcept {
 }
 
 void vnf_monitor::publish() {
-  // The sequence is no news by itself, and what nobody knows is none at all.
-  if (published_)
-    published_->sequence = status_.sequence;
-  if (publishing_ || published_ == status_ || health_.now() == instance_health::state::unknown)
+  if (publishing_ || health_.now() == instance_health::state::unknown)
+    return;
+  if (!is_in_charge_)
+    return review();
+  if (published_ == status_)
     return;
   publishing_ = true;
-  if (!is_in_order_)
-    return get_in_order();
   ++status_.sequence;
   store_.put(store::table::status, model::keys::status(status_.vnf_class, status_.instance), model::encode(status_),
              settings_.lease, [this, sent = status_](const expected<store::op_result, store::store_error>& result) {
@@ -149,20 +149,26 @@ void vnf_monitor::publish() {
              });
 }
 
-/// The clock of the monitor before may have been ahead: it was another edge's, or has been set back since. Readers
-/// would hold on to its last word.
-void vnf_monitor::get_in_order() {
-  const auto key = model::keys::status(status_.vnf_class, status_.instance);
-  store_.execute({store::get_op{store::table::status, key}}, [this](const store::batch_reply& done) {
-    publishing_ = false;
-    if (!done)
-      return;
-    if (const auto& row = done->front().found)
-      if (const auto former = model::decode<model::instance_status>(row->value))
-        status_.incarnation = std::max(status_.incarnation, former->incarnation + 1);
-    is_in_order_ = true;
-    publish();
-  });
+/// Not by watches: one of a prefix is at all slots, and there may be 10,000 monitors.
+void vnf_monitor::review() {
+  if (std::exchange(is_reviewing_, true))
+    return;
+  store_.execute({store::get_op{store::table::instances, model::keys::instance(status_.instance)},
+                  store::get_op{store::table::status, model::keys::status(status_.vnf_class, status_.instance)}},
+                 [this, before = status_.sequence](const store::batch_reply& done) {
+                   is_reviewing_ = false;
+                   if (!done)
+                     return;
+                   reviewed_ = clock().now();
+                   const auto &row = done->front().found, &report = done->back().found;
+                   const auto instance = row ? model::decode<model::vnf_instance>(row->value) : std::nullopt;
+                   is_in_charge_ = instance && instance->node == settings_.instance.node;
+                   const bool has_written_since = status_.sequence != before;
+                   if (!has_written_since)
+                     published_ = report ? model::decode<model::instance_status>(report->value) : std::nullopt;
+                   if (is_in_charge_)
+                     publish();
+                 });
 }
 
 runtime::state_entries vnf_monitor::state_summary() const {
@@ -178,7 +184,7 @@ runtime::state_entries vnf_monitor::state_summary() const {
                              {"checks_sent", std::to_string(checks().sent.value())},
                              {"checks_answered", std::to_string(checks().answers.value())},
                              {"round_trip_us", std::to_string(checks().round_trip_ns.value() / 1000)},
-                             {"published", published_ ? "true" : "false"}};
+                             {"published", is_in_charge_ && published_ ? "true" : "false"}};
   if (!health_.is_up())
     out.emplace_back("problem", std::string{health_.problem()});
   return out;

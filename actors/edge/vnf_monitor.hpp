@@ -7,6 +7,10 @@
 // Load: what the switch counted on the instance's arms since it is watched, without those packets, and what the kernel
 // says of its processes; published when it changed, at most once a second, under the edge's lease: when the edge dies
 // its instances are candidates no more as soon as the lease ends.
+//
+// An instance that moves has two monitors for a while, and for long if its former edge was away. The one at the edge
+// that the instance's row names is in charge, the other says nothing. Each reads that row and the report from time to
+// time, so that the one in charge has the last word also if it has no news.
 
 #include "actors/edge/instance_health.hpp"
 #include "actors/edge/messages.hpp"
@@ -31,6 +35,8 @@ struct vnf_monitor_settings {
   store::lease_id lease = 0;
   /// Between two measurements of the load.
   std::chrono::milliseconds period{1000};
+  /// Between two readings of the instance's row and of its report.
+  std::chrono::milliseconds review_period{5000};
 };
 
 /// The order for one packet through the function between these arms; its fate is counted in `counters::checks[in]`.
@@ -57,7 +63,7 @@ private:
   [[nodiscard]] std::uint64_t carried_packets() const noexcept;
   [[nodiscard]] std::uint64_t carried_bytes() const noexcept;
   void publish();
-  void get_in_order();
+  void review();
   [[nodiscard]] const dataplane::check_counters& checks() const noexcept { return counters_.checks[settings_.in_arm]; }
 
   const vnf_monitor_settings settings_;
@@ -69,16 +75,16 @@ private:
   /// Sequence numbers: of the latest check before this actor, and the next one's.
   std::uint64_t checked_before_ = 0;
   std::uint32_t next_check_ = 1;
-  std::chrono::steady_clock::time_point measured_;
+  std::chrono::steady_clock::time_point measured_, reviewed_;
   /// What ports of these numbers carried for others before.
   std::uint64_t packets_before_ = 0, bytes_before_ = 0;
   vnf_usage usage_;
   model::instance_status status_;
-  /// As last acknowledged by the store; nothing when the store may not have it.
+  /// As the store last acknowledged or had it; nothing when that is not known.
   std::optional<model::instance_status> published_;
-  bool publishing_ = false;
-  /// Its incarnation is known to be above that of the report which the store had.
-  bool is_in_order_ = false;
+  bool publishing_ = false, is_reviewing_ = false;
+  /// The instance's row named this edge when it was read last.
+  bool is_in_charge_ = false;
 };
 
 } // namespace glocal::actors

@@ -242,6 +242,47 @@ TEST_CASE("a report that outlives its instance goes, too") {
   CHECK_FALSE(status());
 }
 
+// Found by scripts/sim-edges: the digest kept the flows of the former place, and the class never scaled in.
+TEST_CASE("the edge that an instance has left in its absence does not report on it when it is back") {
+  mano_world world;
+  (void)world.add_mano("a", one_movable_firewall());
+  auto& former = world.edges.at("dc1");
+  former.fast_path.counters->ports[9].flows_now.set(13);
+  world.pass(4s);
+  world.simulation.network().partition({{"dc1"}, {"a", "s1"}});
+  world.edit("fw-1", [](auto& row) { row.next_node = "dc2"; });
+  world.pass(60s);
+  REQUIRE(world.instance("fw-1").node == "dc2");
+  if (const bool is_restarted = GENERATE(false, true); is_restarted)
+    caf::anon_send_exit(former.at.directory->find(edge_names::vnf_monitor("dc1", "fw-1")), caf::exit_reason::kill);
+  world.simulation.network().heal();
+  world.simulation.network().partition({{"dc1"}, {"a"}}); // nobody ends it there
+  for (int i = 0; i < 100; ++i) {
+    world.pass(200ms);
+    REQUIRE(world.read<model::instance_status>(store::table::status, "firewall/fw-1").value().flows == 0);
+  }
+}
+
+TEST_CASE("an instance at rest is reported on again when the store has another word of it, or none") {
+  mano_world world;
+  const auto mano = world.add_mano("a", one_movable_firewall());
+  world.pass(4s);
+  caf::anon_send_exit(mano, caf::exit_reason::kill);
+  auto other = world.read<model::instance_status>(store::table::status, "firewall/fw-1").value();
+  other.healthy = false;
+  SECTION("of a monitor whose clock is ahead") {
+    other.incarnation += std::chrono::nanoseconds{24h}.count();
+    REQUIRE(world.execute(store::put_op{store::table::status, "firewall/fw-1", model::encode(other), 0}).ok());
+  }
+  SECTION("it went with the lease of the edge that wrote last") {
+    REQUIRE(world.execute(store::erase_op{store::table::status, "firewall/fw-1", {}}).ok());
+  }
+  world.pass(200ms);
+  REQUIRE(world.candidates("firewall").empty());
+  world.pass(8s);
+  CHECK(world.candidates("firewall") == std::vector<std::string>{"fw-1"});
+}
+
 TEST_CASE("a function that is slow to begin gets its flows when packets come through it") {
   mano_world world{{"dc1", "dc2"}, true};
   (void)world.add_mano("a", one_movable_firewall());

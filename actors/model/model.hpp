@@ -247,7 +247,7 @@ struct flow_record {
   bool operator==(const flow_record&) const = default;
 };
 
-/// Published by an instance's monitor (table `status`): one writer, the higher (incarnation, sequence) wins.
+/// Published by an instance's monitor (table `status`). The last writer wins, but of one monitor the higher sequence.
 struct instance_status {
   std::string instance;
   std::string vnf_class;

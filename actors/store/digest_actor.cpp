@@ -78,8 +78,9 @@ void digest_actor::on_status(const watch_event& event) {
   if (!status)
     return note_error("a malformed status under " + event.entry.key);
   const auto known = instances.find(event.entry.key);
-  const auto age = [](const model::instance_status& each) { return std::tie(each.incarnation, each.sequence); };
-  if (known != instances.end() && age(*status) < age(known->second))
+  // Incarnations are in no order: they are from the clocks of whichever edges had the instance.
+  if (known != instances.end() && status->incarnation == known->second.incarnation &&
+      status->sequence < known->second.sequence)
     return;
   const bool has_failed = known != instances.end() && known->second.healthy && !status->healthy;
   instances.insert_or_assign(event.entry.key, std::move(*status));

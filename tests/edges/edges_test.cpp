@@ -139,7 +139,7 @@ void check_instances(simulated_cluster& cluster) {
     reported.insert(row.instance + (!row.healthy ? " is down" : row.flows > 0 ? " has flows" : ""));
   for (const auto& row : rows_of<model::class_digest>(cluster, store::table::digests))
     for (const auto& candidate : row.candidates)
-      offered.insert(candidate.instance + " at " + candidate.node);
+      offered.insert(candidate.instance + " at " + candidate.node + (candidate.flows > 0 ? " has flows" : ""));
   REQUIRE(running == placed);
   REQUIRE(watched == placed);
   REQUIRE(reported == all);
