@@ -78,7 +78,9 @@ public:
   [[gnu::format(printf, 2, 0)]] void Logv(const char* format, va_list arguments) override {
     char text[512];
     std::vsnprintf(text, sizeof text, format, arguments);
-    spdlog::warn("RocksDB: {}", text);
+    // Of every file that is ingested, as all of ours are.
+    const bool is_usual = std::string_view{text}.find("opened without unique ID") != std::string_view::npos;
+    spdlog::log(is_usual ? spdlog::level::debug : spdlog::level::warn, "RocksDB: {}", text);
   }
 };
 
