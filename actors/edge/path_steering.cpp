@@ -14,6 +14,11 @@ void follow(std::map<Key, Value>& copy, const Key& key, std::optional<Value> val
     copy.erase(key);
 }
 
+/// Whether what `node` has of that `generation` is no longer the instance of `row`. An older row says nothing.
+bool has_left(const model::vnf_instance& row, const std::string& node, std::uint32_t generation) {
+  return row.node != node && row.generation >= generation;
+}
+
 /// Load of the candidates of a class, as if all had the capacity of a mean one.
 struct relative_loads {
   std::vector<double> load;
@@ -59,8 +64,7 @@ void path_steering::update(model::path_id id, std::optional<model::service_path>
 void path_steering::update(const std::string& name, std::optional<model::vnf_instance> instance) {
   // One that has ended, or has moved away, is no longer this edge's to look after.
   if (const auto mine = here_.find(name);
-      mine != here_.end() &&
-      (!instance || (instance->node != mine->second.node && instance->generation >= mine->second.generation)))
+      mine != here_.end() && (!instance || has_left(*instance, mine->second.node, mine->second.generation)))
     here_.erase(mine);
   follow(instances_, name, std::move(instance));
 }
@@ -80,6 +84,9 @@ void path_steering::update(const model::class_digest& digest) {
 }
 
 void path_steering::turned(const model::vnf_instance& instance, bool healthy) {
+  if (const auto row = instances_.find(instance.name);
+      row != instances_.end() && has_left(row->second, instance.node, instance.generation))
+    return;
   here_.insert_or_assign(instance.name, own_instance{healthy, instance.node, instance.generation});
   instances_.try_emplace(instance.name, instance);
 }

@@ -147,6 +147,22 @@ TEST_CASE("an instance that moved away is no longer its former edge's to look af
   CHECK(changes[0].path.instances == instance_names{"fw-1", "opt-5"});
 }
 
+TEST_CASE("a copy that an edge still has of an instance that moved away says nothing of that instance") {
+  world w;
+  w.path(2, {"fw-1", "opt-1"});
+  auto moved = world::instance("opt-1");
+  moved.node = "there";
+  moved.generation = 1;
+  w.it.update("opt-1", std::optional{moved});
+  w.it.update(model::class_digest{"opt", {{"opt-1", "there", {}, 10, 0}, {"opt-5", "far", {}, 10, 0}}});
+  auto here = world::instance("opt-1");
+  w.it.turned(here, false);
+  CHECK(w.it.repairs().empty());
+  here.generation = 2; // it has come back, and the watch has yet to tell
+  w.it.turned(here, false);
+  CHECK(w.it.repairs().size() == 1);
+}
+
 TEST_CASE("flows that began without a stateful function end without it") {
   world w{model::fallback::pass};
   w.path(2, {"", "opt-1"});

@@ -434,6 +434,9 @@ void vnf_host::judge(const std::string& name) {
     } else if (!found || (row && !is_looked_after(entry.instance, *row))) {
       spdlog::info("instance {} ends here: its row does not name it", name);
       end(name, {});
+    } else if (!driver_->alive(name)) {
+      spdlog::warn("instance {} has died on its way here: the move's next attempt makes it anew", name);
+      end(name, {});
     }
   });
 }

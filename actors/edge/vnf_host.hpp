@@ -10,7 +10,8 @@
 // the MANO asks again.
 // What a move makes gets no flows, and is not said to run, before a check has come through it, if its class has
 // checks. Then it is on trial until its row says that it is here: it serves, but has no monitor; when the row says that
-// the move is off, it ends. No MANO could order that: it may have died, or not reach this node.
+// the move is off, it ends. No MANO could order that: it may have died, or not reach this node. So does one that dies
+// on trial, which nobody would heal.
 // An instance is checked as the catalogue says now, unless its class is made of something else by then: the new check
 // may be one that only the new recipe lets through.
 

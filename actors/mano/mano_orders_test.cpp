@@ -210,10 +210,41 @@ TEST_CASE("what a move has made goes when the move is called off") {
     target.takes_state = true;
     home = "dc2";
   }
+  SECTION("also when what it has made dies") { // found by scripts/sim-edges: it was given its state for ever
+    target.dead.insert("fw-1");
+    world.pass(300ms);
+    CHECK_FALSE(target.running.contains("fw-1"));
+    target.dead.clear();
+    target.takes_state = true;
+    home = "dc2";
+  }
   world.pass(15s);
   for (const auto& [node, edge] : world.edges)
     check_has_firewall(world, node, node == home);
   CHECK(status().has_value() == !home.empty());
+}
+
+TEST_CASE("what a move has made is made again when it died as its row was written") {
+  mano_world world;
+  (void)world.add_mano("a", one_movable_firewall());
+  world.pass(4s);
+  auto& target = *world.edges.at("dc2").driver;
+  world.simulation.network().set_faults([&](const runtime::frame_event& frame) -> runtime::frame_verdict {
+    const bool is_made = target.running.contains("fw-1");
+    return {.delay = is_made && frame.from == "a" && frame.to == "s1" ? 300ms : 0ms};
+  });
+  world.edit("fw-1", [](auto& row) { row.next_node = "dc2"; });
+  for (int i = 0; i < 1000 && !target.running.contains("fw-1"); ++i)
+    world.pass(1ms);
+  world.simulation.network().partition({{"dc1"}, {"a"}}); // the move can't be completed there
+  target.dead.insert("fw-1");
+  world.pass(200ms);
+  REQUIRE_FALSE(target.running.contains("fw-1"));
+  target.dead.clear();
+  world.simulation.network().set_faults({});
+  world.pass(5s);
+  REQUIRE(world.instance("fw-1").node == "dc2");
+  check_has_firewall(world, "dc2", true);
 }
 
 TEST_CASE("a function that has just been made waits for a switch that is busy") {

@@ -180,12 +180,12 @@ void mano_actor::write(const std::string& name, store::revision version, std::op
                             settle(name, done ? "" : "the store did not take it");
                           });
   }
-  // The monitor at a place it has left may have had the last word in table status: asked again, the present one repeats
-  // its own.
-  const bool has_left = row->former_nodes.size() < before.former_nodes.size();
+  // Its edge is asked again. What a move has made may have died, and been ended there, before the row named it. And the
+  // monitor at a place it has left may have had the last word in table status: the present one then repeats its own.
+  const bool has_moved = row->former_nodes != before.former_nodes;
   store_.compare_and_set(
       store::table::instances, key, model::encode(*row), version, 0,
-      [this, name, has_left, row = *row](const expected<store::op_result, store::store_error>& done) {
+      [this, name, has_moved, row = *row](const expected<store::op_result, store::store_error>& done) {
         if (!done)
           return settle(name, "the store did not take it: " + std::string{store::name(done.error())});
         const auto at = instances_.find(name);
@@ -193,7 +193,7 @@ void mano_actor::write(const std::string& name, store::revision version, std::op
           return;
         auto& known = at->second;
         // If it did not take it, something else is wished by now: the watch says what, and what was done may be wrong.
-        known.is_confirmed = done->ok() && !has_left && row.phase != instance_phase::starting;
+        known.is_confirmed = done->ok() && !has_moved && row.phase != instance_phase::starting;
         if (done->ok()) {
           spdlog::info("instance {} is {} at {}", name, to_string(row.phase), row.node);
           // Unless the watch was faster.
