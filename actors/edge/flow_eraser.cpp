@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::chrono::milliseconds erase_again_after{500};
 /// More under way than the switch has new flows, so that it keeps up with them; few enough not to stand in their way.
-constexpr std::size_t window = 2048, rows_together = 512;
+constexpr std::size_t most_under_way = 2048, rows_together = 512;
 static_assert(rows_together <= store::limits::batch_operations);
 /// Beyond so many (235 MB), rows that may well not be there are left to the lease. The others are bounded by the store.
 constexpr std::size_t most_waiting = std::size_t{1} << 22;
@@ -24,7 +24,7 @@ constexpr store::revision nobodys_version = INT64_MAX;
 } // namespace
 
 flow_eraser::flow_eraser(caf::event_based_actor& self, actor_store& store, std::string edge, keeper of_flows)
-    : self_{self}, store_{store}, edge_{std::move(edge)}, keeper_{std::move(of_flows)} {}
+    : self_{self}, store_{store}, edge_{std::move(edge)}, keeper_{std::move(of_flows)}, window_{most_under_way} {}
 
 void flow_eraser::add(const connection_key& of, store::revision version) {
   if (version != 0 || waiting_.size() < most_waiting)
@@ -52,8 +52,11 @@ void flow_eraser::list(std::vector<connection_key>& out) const {
 }
 
 void flow_eraser::flush() {
-  while (!is_pausing_ && !waiting_.empty() && under_way_ < window) {
-    const auto end = waiting_.begin() + static_cast<std::ptrdiff_t>(std::min(waiting_.size(), rows_together));
+  if (is_pausing_ || waiting_.empty())
+    return;
+  const auto window = std::clamp(keeper_.new_flows(), window_.size(), most_under_way);
+  while (!waiting_.empty() && under_way_ < window) {
+    const auto end = waiting_.begin() + static_cast<std::ptrdiff_t>(std::min({waiting_.size(), rows_together, window}));
     std::vector<row> rows{waiting_.begin(), end};
     waiting_.erase(waiting_.begin(), end);
     send(std::move(rows));
@@ -79,15 +82,17 @@ void flow_eraser::send(std::vector<row> rows) {
     operations.push_back(store::erase_op{store::table::flows, model::keys::flow(of.tenant, of.tuple), version});
   under_way_ += rows.size();
   const auto sent = sent_.insert(sent_.end(), std::move(rows));
-  store_.execute(std::move(operations), [this, sent](const store::batch_reply& results) {
+  store_.execute(std::move(operations), [this, sent, begun = self_.clock().now()](const store::batch_reply& results) {
     const auto done = std::move(*sent);
     sent_.erase(sent);
     under_way_ -= done.size();
     if (!results) {
+      window_.failed(done.size());
       waiting_.insert(waiting_.end(), done.begin(), done.end());
       is_pausing_ = true;
       return wake_later();
     }
+    window_.answered(done.size(), self_.clock().now() - begun, !waiting_.empty());
     for (std::size_t i = 0; i < done.size(); ++i)
       settle(done[i], (*results)[i]);
     flush();

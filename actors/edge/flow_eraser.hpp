@@ -5,6 +5,7 @@
 // Only a row that this edge wrote is erased, by its version: the tuple may have been decided again meanwhile.
 // Threading: none; it lives in an actor, which adds handler() to its behavior.
 
+#include "actors/edge/background_window.hpp"
 #include "actors/edge/flow_memory.hpp"
 #include "actors/store/actor_store.hpp"
 
@@ -23,6 +24,9 @@ public:
     std::function<void(const connection_key&)> publish_again{};
     /// Rows of other services are left alone: their modules may have decided the tuple since.
     std::function<bool(const std::string& service)> answers_for;
+    /// Flows whose first packets wait for the store. So many rows may be erased at once however slow that is: else
+    /// rows would come faster than they go.
+    std::function<std::size_t()> new_flows = [] { return std::size_t{0}; };
   };
 
   flow_eraser(caf::event_based_actor& self, actor_store& store, std::string edge, keeper of_flows);
@@ -56,6 +60,7 @@ private:
   /// From when on.
   std::deque<std::pair<std::chrono::steady_clock::time_point, connection_key>> later_;
   std::size_t under_way_ = 0;
+  background_window window_;
   bool is_pausing_ = false, is_woken_ = false;
 };
 

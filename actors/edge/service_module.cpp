@@ -326,6 +326,7 @@ void service_module::publish(std::vector<proposed_flow> flows) {
     // Each flow goes on when its own store node has answered: when those of a burst waited for the slowest of all
     // nodes, half of the new flows took a quarter longer.
     const auto sent = proposed_.insert(proposed_.end(), std::move(some));
+    unanswered_ += sent->size();
     store_.execute_in_parts(std::move(operations),
                             [this, begun = clock().now(), sent, left = sent->size()](
                                 std::span<const std::uint32_t> places, const store::batch_reply& results) mutable {
@@ -349,6 +350,7 @@ void service_module::answer_published(std::vector<proposed_flow>& flows, std::sp
         left.push_back(i);
     places = left;
   }
+  unanswered_ -= places.size();
   program_flows answers;
   answers.installs.reserve(places.size());
   hashes_.clear();
@@ -488,7 +490,8 @@ remembered_flow* service_module::remember(const remembered_flow& flow, std::uint
 flow_eraser::keeper service_module::keeper_of_flows() {
   return {[this](const connection_key& of) { return flows_.find(of) != nullptr; },
           [this](const connection_key& of) { await_publication(*flows_.find(of)); },
-          [this](const std::string& service) { return service == settings_.service.name; }};
+          [this](const std::string& service) { return service == settings_.service.name; },
+          [this] { return unanswered_; }};
 }
 
 void service_module::forget(const flows_ended& ended) {

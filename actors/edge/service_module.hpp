@@ -14,6 +14,7 @@
 // State: rebuilt from watches after a restart; what an earlier incarnation decided it takes over from the switch,
 // and of the rest it erases the rows (left_rows.hpp).
 
+#include "actors/edge/background_window.hpp"
 #include "actors/edge/chain_chooser.hpp"
 #include "actors/edge/chain_paths.hpp"
 #include "actors/edge/flow_eraser.hpp"
@@ -168,6 +169,7 @@ private:
   void await_publication(remembered_flow& flow);
   void publish_later();
   void publish_waiting();
+  void forget_ended();
   void keep_to(const connection_key& of, const model::flow_record& winner, const store::op_result& met);
   void try_again(const connection_key& of);
   void settle(const connection_key& of, const expected<store::op_result, store::store_error>& result);
@@ -207,6 +209,8 @@ private:
   std::map<std::vector<std::string>, std::vector<proposed_flow>> awaiting_path_;
   /// Those whose publication the store has not answered in full, as they were sent.
   std::list<std::vector<proposed_flow>> proposed_;
+  /// Those of them that it has not answered for.
+  std::size_t unanswered_ = 0;
   flow_memory flows_{settings_.reserve};
   flow_eraser eraser_{*this, store_, settings_.edge, keeper_of_flows()};
   /// Of the flows that are decided or remembered just now, in their order.
@@ -221,6 +225,8 @@ private:
   std::deque<connection_key> unpublished_;
   /// How many more are on their way to the store.
   std::size_t publishing_ = 0;
+  /// At most a few of the client's batches to each slot.
+  background_window publication_window_{1024};
   /// Flows that have roamed away, of which the store is being asked.
   std::size_t asking_whose_ = 0;
   bool publishes_later_ = false;

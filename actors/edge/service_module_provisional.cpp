@@ -17,8 +17,8 @@ namespace {
 
 /// Pause before the store is asked again.
 constexpr std::chrono::milliseconds publish_again_after{500};
-/// Flows under way to the store at once: a few of the client's batches to each slot.
-constexpr std::size_t publication_window = 1024;
+/// So many flows that have ended may wait for their publication, and as many as go on.
+constexpr std::size_t ended_kept = 4096;
 /// Flows that have roamed away, of which the store is asked at once.
 constexpr std::size_t most_asked = 16'384;
 /// When the switch has told of fewer flows in so long, it has told of all: of some it tells all the time, as they roam
@@ -170,9 +170,20 @@ void service_module::erase_left_rows() {
 void service_module::await_publication(remembered_flow& flow) {
   flow.awaits_publication = true;
   unpublished_.push_back(flow.of);
+  if (unpublished_.size() >= 2 * flows_.size() + ended_kept)
+    forget_ended();
   // What is under way says when the store is back.
   if (publishing_ == 0)
     publish_later();
+}
+
+/// While the store is away, flows come and go faster than the queue is gone through. It is halved, or better.
+void service_module::forget_ended() {
+  unpublished_.clear();
+  flows_.for_each([this](const remembered_flow& flow) {
+    if (flow.awaits_publication) // also one that is under way: twice does no harm
+      unpublished_.push_back(flow.of);
+  });
 }
 
 void service_module::publish_later() {
@@ -185,7 +196,7 @@ void service_module::publish_waiting() {
   for (const auto& [id, chain] : std::exchange(ended_paths_, {}))
     if (!paths_.contains(id))
       put_back(chain, id);
-  while (publishing_ < publication_window && !unpublished_.empty()) {
+  while (publishing_ < publication_window_.size() && !unpublished_.empty()) {
     const auto of = unpublished_.front();
     unpublished_.pop_front();
     const auto* known = flows_.find(of);
@@ -200,8 +211,13 @@ void service_module::publish_remembered(const remembered_flow& flow, store::revi
   ++publishing_;
   auto key = model::keys::flow(flow.of.tenant, flow.of.tuple);
   auto value = model::encode(record_of(flow));
-  const auto done = [this, of = flow.of](const expected<store::op_result, store::store_error>& result) {
+  const auto done = [this, of = flow.of,
+                     begun = clock().now()](const expected<store::op_result, store::store_error>& result) {
     --publishing_;
+    if (result)
+      publication_window_.answered(1, clock().now() - begun, !unpublished_.empty());
+    else
+      publication_window_.failed(1);
     settle(of, result);
   };
   if (replaced == 0)
@@ -223,7 +239,9 @@ void service_module::settle(const connection_key& of, const expected<store::op_r
   if (!is_answered) // also no_such_lease: the controller is granting it again
     return try_again(of);
   // For as long as a failure takes to be noticed, and another attempt to be made, there was none.
-  if (is_cut_off_ && clock().now() - last_failure_ > settings_.decision_deadline + publish_again_after) {
+  // And it has caught up: a store that takes fewer flows than come would have the others dropped.
+  if (is_cut_off_ && clock().now() - last_failure_ > settings_.decision_deadline + publish_again_after &&
+      unpublished_.size() < publication_window_.size()) {
     is_cut_off_ = false;
     spdlog::info("the store answers again: service {} publishes before it programs", settings_.service.name);
   }
