@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::chrono::milliseconds erase_again_after{500};
 /// More under way than the switch has new flows, so that it keeps up with them; few enough not to stand in their way.
-constexpr std::size_t most_under_way = 2048, rows_together = 512;
+constexpr std::size_t least_under_way = 64, most_under_way = 2048, rows_together = 512;
 static_assert(rows_together <= store::limits::batch_operations);
 /// Beyond so many (235 MB), rows that may well not be there are left to the lease. The others are bounded by the store.
 constexpr std::size_t most_waiting = std::size_t{1} << 22;
@@ -24,7 +24,8 @@ constexpr store::revision nobodys_version = INT64_MAX;
 } // namespace
 
 flow_eraser::flow_eraser(caf::event_based_actor& self, actor_store& store, std::string edge, keeper of_flows)
-    : self_{self}, store_{store}, edge_{std::move(edge)}, keeper_{std::move(of_flows)}, window_{most_under_way} {}
+    : self_{self}, store_{store}, edge_{std::move(edge)}, keeper_{std::move(of_flows)}, window_{least_under_way,
+                                                                                                most_under_way} {}
 
 void flow_eraser::add(const connection_key& of, store::revision version) {
   if (version != 0 || waiting_.size() < most_waiting)

@@ -5,9 +5,9 @@
 // Only a row that this edge wrote is erased, by its version: the tuple may have been decided again meanwhile.
 // Threading: none; it lives in an actor, which adds handler() to its behavior.
 
-#include "actors/edge/background_window.hpp"
 #include "actors/edge/flow_memory.hpp"
 #include "actors/store/actor_store.hpp"
+#include "actors/store/background_window.hpp"
 
 #include <deque>
 #include <functional>

@@ -14,7 +14,6 @@
 // State: rebuilt from watches after a restart; what an earlier incarnation decided it takes over from the switch,
 // and of the rest it erases the rows (left_rows.hpp).
 
-#include "actors/edge/background_window.hpp"
 #include "actors/edge/chain_chooser.hpp"
 #include "actors/edge/chain_paths.hpp"
 #include "actors/edge/flow_eraser.hpp"
@@ -24,6 +23,7 @@
 #include "actors/edge/path_crossings.hpp"
 #include "actors/model/codec.hpp"
 #include "actors/store/actor_store.hpp"
+#include "actors/store/background_window.hpp"
 #include "base/histogram.hpp"
 #include "runtime/directory.hpp"
 #include "runtime/observed.hpp"
@@ -226,7 +226,7 @@ private:
   /// How many more are on their way to the store.
   std::size_t publishing_ = 0;
   /// At most a few of the client's batches to each slot.
-  background_window publication_window_{1024};
+  background_window publication_window_{64, 1024};
   /// Flows that have roamed away, of which the store is being asked.
   std::size_t asking_whose_ = 0;
   bool publishes_later_ = false;

@@ -87,6 +87,53 @@ TEST_CASE_METHOD(large_cluster, "what changes while a watch gets a large slot co
   CHECK(std::ranges::all_of(copy.rows, [](const auto& row) { return row.second == "new"; }));
 }
 
+TEST_CASE_METHOD(large_cluster, "watches that begin over a thin link leave room for the client's other answers") {
+  const auto [slots, rows] = GENERATE(Catch::Generators::table<store::slot_id, std::size_t>({{4, 1100}, {16, 275}}));
+  for (store::slot_id slot = 0; slot < slots; ++slot)
+    fill(table::user, keys_of(slot, table::user, rows), std::string(100, 'v'));
+  sim.advance(500ms);
+  store::timestamp free_at{};
+  std::chrono::milliseconds longest_wait{};
+  sim.network().set_faults([&](const runtime::frame_event& frame) -> runtime::frame_verdict {
+    if (frame.to != "e1")
+      return {};
+    free_at = std::max(free_at, sim.now()) + 4us * static_cast<int>(frame.bytes); // 2 Mbit/s
+    const auto wait = std::chrono::ceil<std::chrono::milliseconds>(free_at - sim.now());
+    longest_wait = std::max(longest_wait, wait);
+    return {.delay = wait};
+  });
+  std::array<contract_copy, 3> copies;
+  for (auto& copy : copies)
+    watch(copy, table::user);
+  sim.advance(12s); // the rows take 9 s
+  sim.network().set_faults({});
+  CHECK(longest_wait < store_client_settings{}.attempt_timeout);
+  for (const auto& copy : copies) {
+    CHECK(copy.count(kind::live) == 1);
+    CHECK(copy.count(kind::put) == slots * rows);
+  }
+}
+
+TEST_CASE_METHOD(large_cluster, "a snapshot goes on when a client's answer is lost, or another one ends unanswered") {
+  const auto keys = keys_of(0, table::user, 1100);
+  fill(table::user, keys, "value");
+  sim.advance(500ms);
+  sim.network().set_faults([](const runtime::frame_event& frame) -> runtime::frame_verdict {
+    return {frame.kind == static_cast<std::uint16_t>(store::frame_kind::watch_taken)};
+  });
+  const auto first = user->watch(table::user, "", [](const store::watch_event&) {});
+  contract_copy copy;
+  watch(copy, table::user);
+  sim.network().set_faults({});
+  REQUIRE(copy.rows.empty());
+  if (const bool ends = GENERATE(false, true); ends)
+    user->unwatch(first);
+  else
+    sim.advance(3s);
+  sim.advance(10ms);
+  CHECK(copy.rows.size() == keys.size());
+}
+
 TEST_CASE_METHOD(large_cluster, "a scan takes several pages to get past many rows that have lapsed") {
   auto keys = keys_of(0, table::flows, 2 * store::slot_table::most_passed);
   writer.grant_lease(7, 60s, [](auto) {});

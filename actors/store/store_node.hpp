@@ -12,6 +12,7 @@
 // Files: store_node.cpp; store_node_slots.cpp (what it has); store_node_watches.cpp (streams); store_node_disk.cpp
 // (what hangs or is slow).
 
+#include "actors/store/background_window.hpp"
 #include "actors/store/client_batch.hpp"
 #include "actors/store/messages.hpp"
 #include "actors/store/names.hpp"
@@ -124,12 +125,13 @@ private:
     bool awaits_reader = false;
     /// Slots that have much of the table: each is asked when what the one before had has left.
     std::vector<store_messages::slot_event> unasked{};
+    /// So much of snapshots may still leave outside its client's window: a small table waits for nothing.
+    std::size_t unpaced_bytes = 4096;
+    /// Of the frame that the client has yet to take, and when that left. The next one waits for it.
+    std::size_t untaken_bytes = 0;
+    store::timestamp sent{};
   };
-  struct stream_hold {
-    store::timestamp until;
-    /// Or until the client has taken the last frame.
-    bool until_taken = false;
-  };
+  static constexpr std::size_t least_window_bytes = 8192;
   /// A node that has streams here.
   struct watcher {
     std::size_t streams = 0;
@@ -139,6 +141,10 @@ private:
     std::optional<store::timestamp> full_since;
     /// Streams that have something for it, in the order of their turns.
     store::few_queue<store::subscription_id> ready;
+    /// Bytes of snapshots that may be on their way to it, those that are, and the streams that wait for room.
+    background_window window{least_window_bytes, 8 * watch_queue::frame_bytes};
+    std::size_t untaken_bytes = 0;
+    std::vector<store::subscription_id> crowded_out;
   };
 
   void start(store_messages::loaded_slots& loaded);
@@ -192,11 +198,12 @@ private:
   [[nodiscard]] bool has_slow_disk() const { return std::ranges::count(told_slow_, transport_.node) > 0; }
   [[nodiscard]] std::string disk_state() const;
   void end_stream(store::subscription_id id);
-  void hold_stream(store::subscription_id id, bool until_taken = false) {
-    held_[id] = {now() + store::watch_hold_time, until_taken};
-  }
+  void hold_stream(store::subscription_id id) { held_[id] = now() + store::watch_hold_time; }
   void on_taken(store::subscription_id id);
+  /// Its last frame counts no longer in its client's window.
+  void make_room(store::subscription_id id, stream& each);
   void release_streams();
+  void flush_later();
   void flush_streams();
   void send_records(const std::string& client, watcher& to);
   /// False when its next frame needs nothing of the disk.
@@ -289,8 +296,8 @@ private:
   std::map<std::pair<std::string, store::subscription_id>, store::subscription_id> stream_ids_;
   /// Of watchers_, those who have been given something since the last flush.
   std::set<std::string> dirty_;
-  /// Streams whose watchers want nothing for now.
-  std::map<store::subscription_id, stream_hold> held_;
+  /// Streams whose watchers want nothing, and until when.
+  std::map<store::subscription_id, store::timestamp> held_;
   /// Streams with slots that were not asked yet, and the one such slot whose answer is waited for.
   std::set<store::subscription_id> beginning_;
   std::optional<std::pair<store::subscription_id, store::slot_id>> asked_;

@@ -1,7 +1,8 @@
 // Watches of other nodes: streams of what shards publish, and the marks that say how far each is.
 //
 // A client gets records as fast as it takes them and no faster: what its connection has no room for would be lost, and
-// a table that is larger than that room would begin again for ever.
+// a table that is larger than that room would begin again for ever. Snapshots get less still: so much as keeps the
+// client's other answers from waiting long behind them (background_window.hpp).
 
 #include "actors/store/frames.hpp"
 #include "actors/store/store_node.hpp"
@@ -27,6 +28,8 @@ constexpr std::chrono::seconds full_for_too_long{10};
 constexpr std::size_t most_beginning_bytes = std::size_t{128} << 20;
 /// A stream whose next frame the disk has not given by then is better off at another node.
 constexpr std::chrono::seconds reader_patience{3};
+/// A frame of a snapshot is waited for so long: the answer may have been lost.
+constexpr std::chrono::seconds taking_patience{2};
 constexpr std::chrono::seconds stream_tick_period{1};
 
 } // namespace
@@ -82,9 +85,9 @@ void store_node::ask_next_slot() {
     return;
   std::size_t queued = 0;
   for (const auto id : beginning_) {
-    if (held_.contains(id))
-      continue;
     auto& each = streams_.at(id);
+    if (held_.contains(id) || each.untaken_bytes > 0)
+      continue;
     if (queued += each.waiting.bytes(); queued > most_beginning_bytes)
       return;
     if (each.waiting.bytes() > watch_queue::frame_bytes)
@@ -116,7 +119,11 @@ void store_node::handle(store::slot_id slot, store::publish_action& action) {
     if (each.waiting.overflows())
       end_stream(id);
   }
-  // Behind what other shards have already sent: that makes one frame of it.
+  flush_later();
+}
+
+/// Behind what other shards have already sent: that makes one frame of it.
+void store_node::flush_later() {
   if (!std::exchange(flush_pending_, true))
     send(this, flush_atom_v);
 }
@@ -135,23 +142,33 @@ void store_node::send_records(const std::string& client, watcher& to) {
     const auto id = to.ready.front();
     to.ready.pop_front();
     const auto at = streams_.find(id);
-    if (at == streams_.end() || at->second.waiting.empty() || held_.contains(id))
+    if (at == streams_.end() || at->second.waiting.empty() || at->second.untaken_bytes > 0 || held_.contains(id))
       continue;
     auto& each = at->second;
     if (await_reader(id, each))
       continue;
-    const auto records = each.waiting.take_frame();
+    std::optional<std::size_t> pace;
+    if (const auto rows = each.waiting.snapshot_bytes(); rows <= each.unpaced_bytes) {
+      each.unpaced_bytes -= rows;
+    } else if (!each.waiting.is_urgent()) {
+      if (to.untaken_bytes + least_window_bytes > to.window.size()) {
+        to.crowded_out.push_back(id);
+        continue;
+      }
+      pace = to.window.size() - to.untaken_bytes;
+    }
+    const auto next = each.waiting.take_frame(pace);
     await_reader(id, each); // while the client takes this one
     auto events = runtime::make_message(static_cast<std::uint16_t>(frame_kind::watch_events),
-                                        store::encode(each.subscription, ++each.sequence, records));
+                                        store::encode(each.subscription, ++each.sequence, next.records));
     to.sent_bytes += runtime::flow_cost(events.view().size());
     runtime::cast(this, transport_, {client, std::string{store_client_name}}, std::move(events));
-    // A window full of snapshot would stand before all that the client has asked for, a tenth of a second and more.
-    if (const auto& last = records.back().records;
-        !last.empty() && last.back().what == store::watch_record::kind::snapshot_entry && !each.waiting.is_urgent())
-      hold_stream(id, true);
-    else if (!each.waiting.empty())
+    if (pace && next.ends_amid_snapshot) {
+      to.untaken_bytes += each.untaken_bytes = next.bytes;
+      each.sent = now();
+    } else if (!each.waiting.empty()) {
       to.ready.push_back(id);
+    }
     if (to.sent_bytes >= burst_bytes) {
       to.full_since = now();
       runtime::when_writable(this, transport_, client);
@@ -174,7 +191,10 @@ bool store_node::await_reader(store::subscription_id id, stream& each) {
 void store_node::ask_reader() {
   for (; !unread_.empty(); unread_.pop_front()) {
     const auto at = streams_.find(unread_.front());
-    auto order = at != streams_.end() ? at->second.waiting.unread() : std::nullopt;
+    if (at == streams_.end())
+      continue;
+    auto order =
+        at->second.waiting.unread(std::min(watchers_.at(at->second.client).window.size(), watch_queue::frame_bytes));
     if (!order)
       continue;
     if (!reader_)
@@ -210,15 +230,29 @@ std::chrono::seconds store_node::reader_stall() const noexcept {
 }
 
 void store_node::on_taken(store::subscription_id id) {
-  if (const auto held = held_.find(id); held != held_.end() && held->second.until_taken) {
-    held->second.until = {};
-    release_streams();
-  }
+  auto& each = streams_.at(id);
+  if (each.untaken_bytes == 0)
+    return;
+  auto& to = watchers_.at(each.client);
+  to.window.answered(each.untaken_bytes, now() - each.sent, 2 * to.untaken_bytes > to.window.size());
+  make_room(id, each);
+}
+
+void store_node::make_room(store::subscription_id id, stream& each) {
+  if (each.untaken_bytes == 0)
+    return;
+  auto& to = watchers_.at(each.client);
+  to.untaken_bytes -= std::exchange(each.untaken_bytes, 0);
+  for (const auto other : std::exchange(to.crowded_out, {}))
+    to.ready.push_back(other);
+  to.ready.push_back(id);
+  dirty_.insert(each.client);
+  flush_later();
 }
 
 void store_node::release_streams() {
   const auto released = std::erase_if(held_, [this](const auto& held) {
-    if (held.second.until > now())
+    if (held.second > now())
       return false;
     const auto& client = streams_.at(held.first).client;
     watchers_.at(client).ready.push_back(held.first);
@@ -240,6 +274,7 @@ void store_node::on_writable(const std::string& client) {
 
 void store_node::end_stream(store::subscription_id id) {
   const auto at = streams_.find(id);
+  make_room(id, at->second);
   for (const auto slot : at->second.slots)
     to_slot(slot, store::unsubscribe_event{id});
   stream_ids_.erase({at->second.client, at->second.subscription});
@@ -267,6 +302,11 @@ void store_node::on_tick() {
     clients.insert(streams_.at(id).client);
     end_stream(id);
   }
+  for (auto& [id, each] : streams_)
+    if (each.untaken_bytes > 0 && now() - each.sent >= taking_patience) {
+      watchers_.at(each.client).window.failed(each.untaken_bytes);
+      make_room(id, each);
+    }
   // What is on its way goes first, so that a mark never names a frame that comes after it.
   flush_streams();
   std::map<std::string, store::watch_progress> marks;

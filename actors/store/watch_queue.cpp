@@ -1,5 +1,6 @@
 #include "actors/store/watch_queue.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace glocal::actors {
@@ -10,6 +11,10 @@ constexpr std::size_t record_framing_bytes = 128;
 
 std::size_t size_of(const store::watch_record& record) noexcept {
   return payload_bytes(record.entry) + record_framing_bytes;
+}
+
+bool is_snapshot_row(const store::watch_record& record) noexcept {
+  return record.what == store::watch_record::kind::snapshot_entry;
 }
 
 /// The rows themselves are their table's.
@@ -23,10 +28,13 @@ void watch_queue::add(const store::shared_records& records, std::shared_ptr<cons
   using kind = store::watch_record::kind;
   const auto& [owner, all] = records;
   const auto before = bytes_;
-  for (const auto& record : all)
+  for (const auto& record : all) {
     bytes_ += size_of(record);
+    listed_bytes_ += is_snapshot_row(record) ? size_of(record) : 0;
+  }
   if (rows) {
     bytes_ += size_of(*rows);
+    unread_bytes_ += size_of(*rows);
     if (all.size() > 1)
       parts_.push_back({{owner, all.first(all.size() - 1)}});
     parts_.push_back({{owner, all.last(1)}, std::make_shared<unread_rows>(unread_rows{std::move(rows)})});
@@ -41,28 +49,37 @@ store::part_order watch_queue::unread_rows::order(std::size_t most_bytes) const 
   return {of, next, ~std::size_t{0}, most_bytes, record_framing_bytes};
 }
 
-std::optional<store::part_order> watch_queue::unread() const {
+std::optional<store::part_order> watch_queue::unread(std::size_t most_bytes) const {
   const auto* rows = empty() ? nullptr : parts_.front().rows.get();
   if (rows == nullptr || rows->ahead || rows->of->spilled == 0)
     return std::nullopt;
-  return rows->order(frame_bytes);
+  return rows->order(most_bytes);
 }
 
-std::vector<store::shared_records> watch_queue::take_frame() {
-  std::vector<store::shared_records> out;
-  for (std::size_t taken = 0; !empty() && taken < frame_bytes && !unread();) {
+watch_queue::frame watch_queue::take_frame(std::optional<std::size_t> pace) {
+  frame out;
+  const auto has_room = [&](bool is_row_next) {
+    const bool may_end = pace && out.ends_amid_snapshot;
+    return out.bytes < frame_bytes && (!may_end || (out.bytes < *pace && (is_row_next || listed_bytes_ > 0)));
+  };
+  while (!empty() && !unread()) {
     auto& first = *parts_.begin();
+    auto& [owner, records] = first.told;
+    if (!has_room(first.rows || is_snapshot_row(records.front())))
+      break;
     if (first.rows) {
-      out.push_back(read_rows(first, taken));
+      read_rows(first, std::min(frame_bytes - out.bytes, pace.value_or(frame_bytes)), out);
       continue;
     }
-    auto& [owner, records] = first.told;
-    const auto before = taken;
     std::size_t count = 0;
-    while (count < records.size() && taken < frame_bytes)
-      taken += size_of(records[count++]);
-    bytes_ -= taken - before;
-    out.push_back({owner, records.first(count)});
+    for (; count < records.size() && has_room(is_snapshot_row(records[count])); ++count) {
+      const auto size = size_of(records[count]);
+      out.ends_amid_snapshot = is_snapshot_row(records[count]);
+      out.bytes += size;
+      bytes_ -= size;
+      listed_bytes_ -= out.ends_amid_snapshot ? size : 0;
+    }
+    out.records.push_back({owner, records.first(count)});
     records = records.subspan(count);
     if (records.empty())
       parts_.pop_front();
@@ -72,17 +89,21 @@ std::vector<store::shared_records> watch_queue::take_frame() {
   return out;
 }
 
-store::shared_records watch_queue::read_rows(part& from, std::size_t& taken) {
+void watch_queue::read_rows(part& from, std::size_t most_bytes, frame& into) {
   const auto slot = from.told.records.front().slot;
   auto& rows = *from.rows;
-  const auto found = rows.ahead ? *std::exchange(rows.ahead, {}) : rows.order(frame_bytes - taken).read();
+  const auto found = rows.ahead ? *std::exchange(rows.ahead, {}) : rows.order(most_bytes).read();
   const auto read = std::make_shared<std::vector<store::watch_record>>();
   for (const auto& row : found.rows)
-    taken += size_of(read->emplace_back(snapshot_record(slot, row)));
+    into.bytes += size_of(read->emplace_back(snapshot_record(slot, row)));
+  into.ends_amid_snapshot |= !read->empty();
+  into.records.push_back({read, *read});
   rows.next = found.end;
-  if (found.is_last)
-    bytes_ -= size_of(*std::exchange(from.rows, nullptr)->of);
-  return {read, *read};
+  if (found.is_last) {
+    const auto size = size_of(*std::exchange(from.rows, nullptr)->of);
+    bytes_ -= size;
+    unread_bytes_ -= size;
+  }
 }
 
 } // namespace glocal::actors

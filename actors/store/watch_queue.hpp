@@ -19,18 +19,29 @@ public:
   /// A client that is behind by more changes has to resume.
   static constexpr std::size_t most_behind_bytes = std::size_t{16} << 20;
 
+  struct frame {
+    std::vector<store::shared_records> records{};
+    std::size_t bytes = 0;
+    /// A client answers such a one (frame_kind::watch_taken).
+    bool ends_amid_snapshot = false;
+  };
+
   /// @param records, rows as of a store::publish_action. REQUIRES: there are records.
   void add(const store::shared_records& records, std::shared_ptr<const store::checkpoint> rows);
   /// What has to come from the disk before the next frame; mostly none.
-  [[nodiscard]] std::optional<store::part_order> unread() const;
+  [[nodiscard]] std::optional<store::part_order> unread(std::size_t most_bytes = frame_bytes) const;
   /// What unread() said.
   void take_back(store::checkpoint_part read) { parts_.front().rows->ahead = std::move(read); }
   /// REQUIRES: nothing is unread().
-  [[nodiscard]] std::vector<store::shared_records> take_frame();
+  /// @param pace one with rows of snapshots has about so many bytes, and ends amid a snapshot unless many changes
+  /// follow.
+  [[nodiscard]] frame take_frame(std::optional<std::size_t> pace = std::nullopt);
 
   [[nodiscard]] bool empty() const noexcept { return bytes_ == 0; }
   /// Of memory that it keeps. More than `frame_bytes` while a large snapshot is not read to its end.
   [[nodiscard]] std::size_t bytes() const noexcept { return bytes_; }
+  /// Those of them that are rows of snapshots.
+  [[nodiscard]] std::size_t snapshot_bytes() const noexcept { return listed_bytes_ + unread_bytes_; }
   /// On its way to overflow.
   [[nodiscard]] bool is_urgent() const noexcept { return bytes_ > beginning_bytes_ + most_behind_bytes / 8; }
   [[nodiscard]] bool overflows() const noexcept { return bytes_ > beginning_bytes_ + most_behind_bytes; }
@@ -50,12 +61,13 @@ private:
     std::shared_ptr<unread_rows> rows{};
   };
 
-  /// Adds to `taken`.
-  [[nodiscard]] store::shared_records read_rows(part& from, std::size_t& taken);
+  void read_rows(part& from, std::size_t most_bytes, frame& into);
 
   store::few_queue<part> parts_;
   /// All that waits; and of what slots begin with (snapshots, or what was missed), how much came since nothing did.
   std::size_t bytes_ = 0, beginning_bytes_ = 0;
+  /// Of snapshots' rows that wait as records, and of those that are still to be read.
+  std::size_t listed_bytes_ = 0, unread_bytes_ = 0;
 };
 
 } // namespace glocal::actors

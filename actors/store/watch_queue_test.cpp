@@ -32,7 +32,7 @@ TEST_CASE("a large snapshot is read a frame at a time, between its marks and bef
   while (!queue.empty()) {
     REQUIRE((kept.expired() || queue.bytes() > watch_queue::frame_bytes));
     std::size_t bytes = 0;
-    for (const auto& part : queue.take_frame())
+    for (const auto& part : queue.take_frame().records)
       for (const auto& record : part.records) {
         REQUIRE(record.slot == 5);
         told.push_back(record.what);

@@ -1,4 +1,4 @@
-#include "actors/edge/background_window.hpp"
+#include "actors/store/background_window.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -7,21 +7,22 @@ namespace glocal::actors {
 using namespace std::chrono_literals;
 
 TEST_CASE("a window of background work opens while answers are quick for the distance, and closes when they are not") {
-  background_window window{1000};
+  background_window window{64, 1000};
   const auto distance = GENERATE(1ms, 600ms);
-  const auto round = [&](std::chrono::milliseconds queued, bool more_wait = true) {
-    window.answered(window.size(), distance + queued, more_wait);
+  const auto round = [&](std::chrono::milliseconds queued, bool was_full = true) {
+    window.answered(window.size(), distance + queued, was_full);
     return window.size();
   };
   CHECK(round(0ms) == 128);
-  CHECK(round(background_window::target) == 256);
-  CHECK(round(background_window::target + 1ms) == 128);
+  CHECK(round(background_window::target / 2) == 192);
+  CHECK(round(background_window::target) == 192);
+  CHECK(round(10s) == 96);
   for (int i = 0; i < 10; ++i)
     round(0ms);
   CHECK(window.size() == 1000);
   CHECK(round(0ms, false) == 500);
   window.failed(10'000);
-  CHECK(window.size() == background_window::least);
+  CHECK(window.size() == 64);
 }
 
 } // namespace glocal::actors
