@@ -1,5 +1,6 @@
 #include "base/hash.hpp"
 
+#include "base/fixed_hashes.hpp"
 #include "base/random.hpp"
 
 #define XXH_INLINE_ALL
@@ -11,9 +12,21 @@ std::uint64_t hash_bytes(const void* data, std::size_t size, std::uint64_t seed)
   return XXH3_64bits_withSeed(data, size, seed);
 }
 
-std::uint64_t private_hash_seed() noexcept {
-  static const std::uint64_t drawn = random_bits();
+namespace {
+
+std::uint64_t& seed_of_process() noexcept {
+  static std::uint64_t drawn = random_bits();
   return drawn;
+}
+
+} // namespace
+
+std::uint64_t private_hash_seed() noexcept {
+  return seed_of_process();
+}
+
+void fix_private_hash_seed(std::uint64_t seed) noexcept {
+  seed_of_process() = seed;
 }
 
 } // namespace glocal

@@ -389,6 +389,9 @@ runtime::state_entries mano_actor::state_summary() const {
     if (known.row.phase != instance_phase::running || !known.problem.empty())
       out.emplace_back("instance " + name,
                        std::string{to_string(known.row.phase)} + (known.problem.empty() ? "" : ": " + known.problem));
+  for (const auto& [name, known] : instances_)
+    if (known.is_busy)
+      out.emplace_back("order for " + name, "not answered yet");
   for (const auto& [name, why] : shortages_)
     out.emplace_back("class " + name, why);
   return out;

@@ -7,3 +7,8 @@ if(GLOCAL_SANITIZE) # a seed takes ten times as long
 else()
   target_compile_definitions(edges_test PRIVATE GLOCAL_SEEDS=8)
 endif()
+
+if(NOT GLOCAL_SANITIZE)
+  add_test(NAME edges_replay COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/replays_alike $<TARGET_FILE:edges_test>)
+  set_tests_properties(edges_replay PROPERTIES LABELS integration TIMEOUT 300 COST 10)
+endif()

@@ -34,6 +34,11 @@ void tell_state(story& it) {
   auto& cluster = it.cluster;
   for (const auto& row : rows_of<model::vnf_instance>(cluster, store::table::instances))
     spdlog::debug("instances: {} {} at {}, next '{}'", row.name, to_string(row.phase), row.node, row.next_node);
+  for (const auto& row : rows_of<model::instance_status>(cluster, store::table::status))
+    spdlog::debug("status: {} is {}, with {} flows", row.instance, row.healthy ? "up" : "down", row.flows);
+  for (const auto* node : cluster.config.nodes_with(node::role::mano))
+    for (const auto& [key, value] : cluster.state_of(node->name, "mano"))
+      spdlog::debug("mano of {}: {}: {}", node->name, key, value);
   for (const auto& row : rows_of<model::service_path>(cluster, store::table::paths))
     spdlog::debug("paths: {:06x} {}", row.id, fmt::join(row.instances, " "));
   for (const auto& row : rows_of<model::flow_record>(cluster, store::table::flows))

@@ -6,6 +6,7 @@
 #include "actors/store/store_cache.hpp"
 #include "actors/store/store_client.hpp"
 #include "actors/store/store_node.hpp"
+#include "base/fixed_hashes.hpp"
 #include "base/hash.hpp"
 #include "dataplane/switch/lcore_group.hpp"
 #include "dataplane/switch/lcore_share.hpp"
@@ -158,6 +159,7 @@ simulated_cluster::simulated_cluster(node::cluster_config of, tuning tuned, std:
     : config{std::move(of)}, tuned_{tuned}, around_{around}, directory_{std::filesystem::temp_directory_path() /
                                                                         ("glocal-edges-" + std::to_string(::getpid()))},
       simulation{seed} {
+  fix_private_hash_seed(seed); // flows are published again in the order of their table
   std::filesystem::remove_all(directory_);
   std::filesystem::create_directory(directory_);
   std::vector<store::ring_node> stores;
