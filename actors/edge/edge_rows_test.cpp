@@ -536,6 +536,6 @@ TEST_CASE("flows that have waited for their path are published, though their row
   }
   caf::anon_send(w.e1.directory->find(edge_names::service_module("e1", "web")), std::move(burst));
   w.pass(1s);
-  CHECK(w.fast_path.all<dataplane::refuse>().size() == 0);
+  CHECK(w.fast_path.all<dataplane::refuse>().empty());
   CHECK(w.fast_path.all<dataplane::install_flow>().size() == count);
 }

@@ -37,6 +37,7 @@ vnf_monitor::vnf_monitor(caf::actor_config& config, vnf_monitor_settings setting
       directory_{std::move(directory)}, store_{*this, std::move(store_client)}, health_{settings_.health} {
   status_.instance = settings_.instance.name;
   status_.vnf_class = settings_.instance.vnf_class;
+  // It only tells one monitor's sequence from another's.
   status_.incarnation = static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch().count());
   checked_before_ = last_check();
   next_check_ = static_cast<std::uint32_t>(checked_before_) + 1;

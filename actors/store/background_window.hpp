@@ -18,6 +18,8 @@ public:
   /// Answers are to take so much longer than the quickest there was: well within a client's attempt, and more than
   /// primaries are apart as a rule.
   static constexpr std::chrono::milliseconds target{200};
+  /// When answers are late for so many round trips although it is at its least, the way itself has become longer.
+  static constexpr int rounds_to_forget = 200;
 
   /// It begins at `least`. All amounts are in the caller's unit.
   background_window(std::size_t least, std::size_t most) noexcept
@@ -29,6 +31,9 @@ public:
   /// @param was_full else nothing says that so much would get through (RFC 7661).
   void answered(std::size_t amount, std::chrono::nanoseconds took, bool was_full) noexcept {
     quickest_ = std::min(quickest_, took);
+    late_at_least_ = size_ == least_ && took - quickest_ >= target ? late_at_least_ + static_cast<double>(amount) : 0;
+    if (late_at_least_ > rounds_to_forget * least_)
+      quickest_ = took;
     const auto off_target = 1 - std::chrono::duration<double>{took - quickest_} / target;
     change(amount, was_full ? std::max(off_target, halving) : halving);
   }
@@ -40,7 +45,7 @@ private:
     size_ = std::clamp(size_ + gain * static_cast<double>(amount), least_, most_);
   }
 
-  double least_, most_, size_;
+  double least_, most_, size_, late_at_least_ = 0;
   std::chrono::nanoseconds quickest_ = std::chrono::nanoseconds::max();
 };
 

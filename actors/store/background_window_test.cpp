@@ -23,6 +23,9 @@ TEST_CASE("a window of background work opens while answers are quick for the dis
   CHECK(round(0ms, false) == 500);
   window.failed(10'000);
   CHECK(window.size() == 64);
+  for (int i = 0; i < background_window::rounds_to_forget; ++i)
+    REQUIRE(round(1s) == 64);
+  CHECK(round(1s) == 128); // that is the distance now
 }
 
 } // namespace glocal::actors
