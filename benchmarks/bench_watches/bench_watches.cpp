@@ -41,6 +41,9 @@ constexpr store::slot_id slots = store::default_slot_count;
 constexpr auto patience = 60s;
 /// Of requests to open a watch.
 constexpr std::size_t most_under_way = 256;
+/// Snapshots of slots that are waited for at a time. All edges share one connection here, and so one window: with all
+/// their snapshots at once the shard is taken to stand still, and the streams end.
+constexpr std::size_t most_snapshots = 1024;
 /// Ten candidates with load and latency.
 constexpr std::size_t digest_bytes = 640;
 
@@ -80,10 +83,7 @@ public:
 
   caf::behavior make_behavior() override {
     return {
-        [this](runtime::tick_atom) {
-          for (std::size_t i = 0; i < std::min(most_under_way, wanted_.size()); ++i)
-            open_next();
-        },
+        [this](runtime::tick_atom) { open_more(); },
         [this](runtime::wire_cast_atom, const std::string&, const runtime::wire_message& message) { count(message); },
     };
   }
@@ -97,16 +97,27 @@ private:
       return;
     }
     const auto began = processor_seconds(CLOCK_THREAD_CPUTIME_ID);
-    if (const auto events = store::decode_watch_events(message.view()))
+    if (const auto events = store::decode_watch_events(message.view())) {
       told_.rows += static_cast<std::uint64_t>(
           std::ranges::count_if(events->records, [](const auto& each) { return !each.entry.key.empty(); }));
+      if (!events->records.empty() && events->records.back().what == store::watch_record::kind::snapshot_entry)
+        runtime::cast(this, transport_, {"s1", std::string{store_node_name}},
+                      frame(store::frame_kind::watch_taken, store::watch_cancel{events->subscription}));
+      if (next_ < wanted_.size())
+        snapshots_ -= static_cast<std::size_t>(
+            std::ranges::count(events->records, store::watch_record::kind::snapshot_end, &store::watch_record::what));
+      open_more();
+    }
     told_.seconds += processor_seconds(CLOCK_THREAD_CPUTIME_ID) - began;
   }
 
-  void open_next() {
-    if (next_ == wanted_.size())
-      return;
-    const auto& one = wanted_[next_++];
+  void open_more() {
+    while (next_ < wanted_.size() && next_ - running_ < most_under_way && snapshots_ < most_snapshots)
+      open(wanted_[next_++]);
+  }
+
+  void open(const store::watch_request& one) {
+    snapshots_ += one.slots.size();
     runtime::request(this, transport_, {"s1", std::string{store_node_name}},
                      frame(store::frame_kind::watch_request, one), patience)
         .then(
@@ -115,7 +126,7 @@ private:
                 throw std::runtime_error{"a watch was refused"};
               if (++running_ == wanted_.size())
                 opened_.set_value();
-              open_next();
+              open_more();
             },
             [](const caf::error& fault) { throw std::runtime_error{runtime::describe(fault)}; });
   }
@@ -124,7 +135,7 @@ private:
   std::vector<store::watch_request> wanted_;
   tally& told_;
   std::promise<void>& opened_;
-  std::size_t next_ = 0, running_ = 0;
+  std::size_t next_ = 0, running_ = 0, snapshots_ = 0;
 };
 
 /// Writes rows, one batch after the other.
