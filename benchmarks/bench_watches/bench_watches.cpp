@@ -41,8 +41,8 @@ constexpr store::slot_id slots = store::default_slot_count;
 constexpr auto patience = 60s;
 /// Of requests to open a watch.
 constexpr std::size_t most_under_way = 256;
-/// Snapshots of slots that are waited for at a time. All edges share one connection here, and so one window: with all
-/// their snapshots at once the shard is taken to stand still, and the streams end.
+/// Snapshots of slots that are waited for at a time. With 64,000 at once a slow machine's shard is taken to stand
+/// still, and the streams end.
 constexpr std::size_t most_snapshots = 1024;
 /// Ten candidates with load and latency.
 constexpr std::size_t digest_bytes = 640;
