@@ -125,8 +125,8 @@ struct node_watch_reply {
   /// Unavailable because of these, which the node can't serve now; the others it could.
   std::vector<slot_id> refused{};
 };
-/// After a frame watch_hold, which has the body of a watch_cancel, a stream sends nothing for so long. So it does
-/// after a frame that ends amid a snapshot, until its client says watch_taken, with the same body.
+/// After a frame watch_hold, which has the body of a watch_cancel, a stream sends nothing for so long. After a frame
+/// that ends amid a snapshot it waits for its client's watch_taken, with the same body, for some seconds.
 inline constexpr std::chrono::milliseconds watch_hold_time{200};
 struct watch_cancel {
   subscription_id subscription = 0;
