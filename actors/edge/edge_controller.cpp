@@ -305,6 +305,11 @@ void edge_controller::reconcile() {
     start_module(name, binding);
     changed = true;
   }
+  std::set<std::string> rewriting;
+  for (const auto& [name, vnf_class] : classes_)
+    if (vnf_class.rewrites)
+      rewriting.insert(name);
+  changed |= std::exchange(rewriting_, rewriting) != rewriting;
   if (changed)
     bind();
 }
@@ -348,7 +353,7 @@ void edge_controller::stop_module(const std::string& name) {
 void edge_controller::bind() {
   if (!is_reconciled_) // "no services" would let everything pass
     return;
-  bind_services message;
+  bind_services message{{}, rewriting_};
   for (const auto& [name, binding] : bound_)
     message.services.push_back(binding);
   if (const auto agent = directory_->find(edge_names::switch_agent(settings_.node)))

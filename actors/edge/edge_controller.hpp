@@ -101,6 +101,8 @@ private:
   /// Of the catalogue; and those of the cluster file that it has said nothing of.
   std::map<std::string, model::service> services_, presumed_;
   std::map<std::string, model::vnf_class> classes_;
+  /// Those that rewrite, as the agent is told.
+  std::set<std::string> rewriting_;
   /// By service, of those that have any: its paths and their tenants.
   std::map<std::string, std::map<model::path_id, model::tenant_id>> paths_;
   /// Services with a module, by name; the cookie is never used again for another binding.

@@ -67,7 +67,8 @@ bool arm_ports::release(model::path_id path) {
 expected<path_program, unresolved_instance> compile_path(const model::service_path& path,
                                                          const std::map<std::string, model::vnf_instance>& instances,
                                                          const std::map<std::string, arm_ports>& local,
-                                                         const std::string& node) {
+                                                         const std::string& node,
+                                                         const std::set<std::string>& rewriting) {
   path_program program{path.id, {}, path.tenant};
   for (const auto& name : path.instances) {
     if (program.chain_length() == max_path_hops && name != model::not_crossed) // no service has such a chain
@@ -93,8 +94,10 @@ expected<path_program, unresolved_instance> compile_path(const model::service_pa
       hop.local = where->second.node == node || arms->second.generation > where->second.generation;
     } else if (where->second.node == node)
       return unexpected{unresolved_instance{name}};
-    if (!hop.local)
+    if (!hop.local) {
       hop.rloc = where->second.rloc;
+      program.rewrites_elsewhere |= rewriting.contains(where->second.vnf_class);
+    }
     program.hops.push_back(hop);
   }
   return program;

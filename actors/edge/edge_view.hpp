@@ -10,6 +10,7 @@
 
 #include <deque>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -75,9 +76,10 @@ struct unresolved_instance {
 
 /// @param instances known locations by instance name. @param local this node's running instances: one that moves is
 /// where it has the higher generation, so that its new edge knows it before the store's word comes, and its old one
-/// sends on.
+/// sends on. @param rewriting classes that do.
 [[nodiscard]] expected<dataplane::path_program, unresolved_instance>
 compile_path(const model::service_path& path, const std::map<std::string, model::vnf_instance>& instances,
-             const std::map<std::string, arm_ports>& local, const std::string& node);
+             const std::map<std::string, arm_ports>& local, const std::string& node,
+             const std::set<std::string>& rewriting = {});
 
 } // namespace glocal::actors

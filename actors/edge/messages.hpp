@@ -77,6 +77,8 @@ struct program_flows {
 /// Edge controller → switch agent: the services of this edge, complete.
 struct bind_services {
   std::vector<service_binding> services;
+  /// Classes that rewrite.
+  std::set<std::string> rewriting{};
 };
 
 /// VNF host → switch agent: opens the ports of an instance; answered (with nothing) when the switch has them, else with

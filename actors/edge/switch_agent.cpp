@@ -346,6 +346,10 @@ void switch_agent::watch_global_state() {
 void switch_agent::bind(const bind_services& bindings) {
   bindings_ = bindings.services;
   names_.services = bindings_;
+  if (std::exchange(rewriting_, bindings.rewriting) != rewriting_) {
+    all_paths_stale_ = true;
+    mark_stale();
+  }
   ask_for_flows();
   set_classifier order{build_switch_rules({}).value()};
   for (const auto& [tenant, compiled] : compile_rules(bindings_)) {

@@ -221,6 +221,8 @@ private:
   std::deque<store::operation> corrections_;
   bool is_correcting_ = false;
   std::vector<service_binding> bindings_;
+  /// Classes that rewrite.
+  std::set<std::string> rewriting_;
   bool mappings_live_ = false, paths_live_ = false;
   /// Rows of visitors are being erased.
   bool is_sending_off_ = false;

@@ -272,7 +272,7 @@ bool switch_agent::program(const model::service_path& path) {
   for (const auto& name : path.instances)
     if (const auto arms = local_.find(name); arms != local_.end() && !give_tag(path.id, name, arms->second))
       return false;
-  auto compiled = compile_path(path, instances_, local_, settings_.node);
+  auto compiled = compile_path(path, instances_, local_, settings_.node, rewriting_);
   if (!compiled)
     return false;
   take_tags(path.id, path.instances);

@@ -28,8 +28,8 @@ port_id port_of(const flow_entry& entry, const path_program& path) noexcept {
   return left.vlan != 0 ? left.out_arm : no_port;
 }
 
-bool rewrites_here(const path_program& path) noexcept {
-  return std::ranges::any_of(path.hops, [](const path_hop& hop) { return hop.vlan != 0; });
+bool rewrites(const path_program& path) noexcept {
+  return path.rewrites_elsewhere || std::ranges::any_of(path.hops, [](const path_hop& hop) { return hop.vlan != 0; });
 }
 
 } // namespace
@@ -264,7 +264,7 @@ void edge_switch::install_by_eid(arrival& in, bool whatever_follows) noexcept {
   // there. On other paths they still arrive, and a packet that is merely late must not get them past their chain.
   // Also of a flow that began here: its initiator has roamed away.
   if (index != none && flows_[index].what == flow::kind::on_path && in.where.is_plain_overlay() &&
-      flows_.about(index).forward == tuple && rewrites_here(paths_[flows_[index].path_slot].program)) [[unlikely]] {
+      flows_.about(index).forward == tuple && rewrites(paths_[flows_[index].path_slot].program)) [[unlikely]] {
     end_flow(index, removal::commanded);
     index = none;
   }

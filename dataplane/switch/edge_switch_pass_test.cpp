@@ -72,6 +72,19 @@ TEST_CASE("the replies of a connection that another edge let pass do so as well,
   CHECK(it.sent().empty());
 }
 
+TEST_CASE("a connection that another edge has come to let pass leaves a function elsewhere that rewrites as well") {
+  const bool rewrites = GENERATE(true, false);
+  edge it;
+  it.order(set_path{{.id = path, .hops = {remote_hop("192.0.2.1")}, .rewrites_elsewhere = rewrites}});
+  const auto request = packet_builder{}.ip("203.0.113.9", "10.1.0.7").tcp(40000, 80, tcp_flag::ack).build();
+  it.receive(under, from_overlay(request, at_step(path, 254)));
+  REQUIRE(it.sent_flows() == flows{"0 40000>80"});
+  it.receive(under, from_overlay(request, {}));
+  REQUIRE(it.sent_flows() == flows{"0 40000>80"});
+  it.receive(host, answer(40000, tcp_flag::ack));
+  CHECK(it.sent_flows() == flows{rewrites ? "1 80>40000" : "1 " + std::to_string(path + 1) + "/255 80>40000"});
+}
+
 TEST_CASE("a connection that another edge has come to let pass leaves a function here that rewrites, and no other") {
   const std::uint16_t tag = GENERATE(7, 0);
   edge it;

@@ -57,6 +57,8 @@ struct path_program {
   std::uint32_t tenant = 0;
   /// Bit i: the chain's i-th class is bypassed, and so not among `hops`. Together they are at most `max_path_hops`.
   std::uint16_t bypassed = 0;
+  /// A hop at another edge changes addresses or ports; of those here their tags say so. The flow file does not keep it.
+  bool rewrites_elsewhere = false;
 
   /// Hops and bypassed classes.
   [[nodiscard]] std::size_t chain_length() const noexcept {
