@@ -191,6 +191,22 @@ TEST_CASE_METHOD(large_cluster, "a page that is late ends before a slot that doe
   CHECK_FALSE(scan("", first->continuation));
 }
 
+TEST_CASE_METHOD(large_cluster, "watches that begin at once take turns, which those that end meanwhile give up") {
+  fill(table::user, {"row"}, "value");
+  std::size_t live = 0, rows = 0;
+  for (int i = 0; i < 300; ++i) {
+    const auto id = user->watch(table::user, "", [&](const store::watch_event& event) {
+      live += event.what == store::watch_event::kind::live ? 1 : 0;
+      rows += event.what == store::watch_event::kind::put ? 1 : 0;
+    });
+    if (i % 3 != 0)
+      user->unwatch(id);
+  }
+  sim.run();
+  CHECK(live == 100);
+  CHECK(rows == 100);
+}
+
 TEST_CASE_METHOD(large_cluster, "a watcher that falls too far behind loses its stream, and goes on without a gap") {
   constexpr std::size_t rows = 2500;
   contract_copy copy;

@@ -125,6 +125,9 @@ private:
     bool awaits_reader = false;
     /// Slots that have much of the table: each is asked when what the one before had has left.
     std::vector<store_messages::slot_event> unasked{};
+    /// The others are asked together, when it is its turn; and so many of them have not answered yet.
+    std::vector<store_messages::slot_event> small{};
+    std::size_t unanswered = 0;
     /// So much of snapshots may still leave outside its client's window: a small table waits for nothing.
     std::size_t unpaced_bytes = 4096;
     /// Of the frame that the client has yet to take, and when that left. The next one waits for it.
@@ -213,6 +216,7 @@ private:
   /// How long the reader has had its order, where that is too long: watches then begin at other nodes. Else 0.
   [[nodiscard]] std::chrono::seconds reader_stall() const noexcept;
   void on_writable(const std::string& client);
+  void ask_small_slots();
   void ask_next_slot();
   /// An event for one slot; those for many are put together.
   void to_slot(store::slot_id slot, store::replica_event event);
@@ -301,6 +305,9 @@ private:
   /// Streams with slots that were not asked yet, and the one such slot whose answer is waited for.
   std::set<store::subscription_id> beginning_;
   std::optional<std::pair<store::subscription_id, store::slot_id>> asked_;
+  /// Streams whose small slots were not asked yet, and how many of the others' have not answered.
+  store::few_queue<store::subscription_id> unbegun_;
+  std::size_t unanswered_ = 0;
   /// Streams that wait for cold rows; the reader has the first one's order.
   store::few_queue<store::subscription_id> unread_;
   /// Since it was given.

@@ -26,6 +26,9 @@ constexpr std::size_t burst_bytes = runtime::transport_limits{}.window_bytes / 8
 constexpr std::chrono::seconds full_for_too_long{10};
 /// No further slot is asked for its rows while streams that begin have so much to send.
 constexpr std::size_t most_beginning_bytes = std::size_t{128} << 20;
+/// Small slots that are asked for their rows at a time. Whatever else a shard is to do waits behind them: when a
+/// thousand edges began at once it was taken to stand still, and all streams were ended.
+constexpr std::size_t most_unanswered = 128;
 /// A stream whose next frame the disk has not given by then is better off at another node.
 constexpr std::chrono::seconds reader_patience{3};
 /// A frame of a snapshot is waited for so long: the answer may have been lost.
@@ -67,16 +70,27 @@ store_node::answer store_node::on_watch(const std::string& client, byte_view bod
     const auto at = from.find(slot);
     store::subscribe_event event{id, decoded->of, decoded->prefix,
                                  at == from.end() ? std::nullopt : std::optional{at->second}};
-    if ((states_[slot]->large & store::set_of(decoded->of)) != 0)
-      opened.unasked.push_back({slot, std::move(event)});
-    else
-      to_slot(slot, std::move(event));
+    const bool is_large = (states_[slot]->large & store::set_of(decoded->of)) != 0;
+    (is_large ? opened.unasked : opened.small).push_back({slot, std::move(event)});
   }
+  unbegun_.push_back(id);
+  ask_small_slots();
   if (!opened.unasked.empty())
     beginning_.insert(id);
   ask_next_slot();
   arm_tick();
   return reply({});
+}
+
+void store_node::ask_small_slots() {
+  for (; !unbegun_.empty() && unanswered_ < most_unanswered; unbegun_.pop_front()) {
+    const auto at = streams_.find(unbegun_.front());
+    if (at == streams_.end())
+      continue;
+    unanswered_ += at->second.unanswered = at->second.small.size();
+    for (auto& [slot, event] : std::exchange(at->second.small, {}))
+      to_slot(slot, std::move(event));
+  }
 }
 
 /// One at a time, of all streams: a shard does nothing else while it lists a slot's rows.
@@ -104,13 +118,18 @@ void store_node::ask_next_slot() {
 
 void store_node::handle(store::slot_id slot, store::publish_action& action) {
   const auto records = std::make_shared<const std::vector<store::watch_record>>(std::move(action.records));
+  const bool is_answer = watch_queue::ends_beginning(records->back());
   for (const auto id : action.subscriptions) {
     const auto at = streams_.find(id);
     if (at == streams_.end())
       continue;
     auto& each = at->second;
-    if (asked_ == std::pair{id, slot})
+    if (asked_ == std::pair{id, slot}) {
       asked_.reset();
+    } else if (is_answer && each.unanswered > 0) {
+      --each.unanswered;
+      --unanswered_;
+    }
     if (each.waiting.empty()) {
       watchers_.at(each.client).ready.push_back(id);
       dirty_.insert(each.client);
@@ -133,6 +152,7 @@ void store_node::flush_streams() {
   for (const auto& client : std::exchange(dirty_, {}))
     if (const auto to = watchers_.find(client); to != watchers_.end())
       send_records(client, to->second);
+  ask_small_slots();
   ask_next_slot();
 }
 
@@ -275,6 +295,7 @@ void store_node::on_writable(const std::string& client) {
 void store_node::end_stream(store::subscription_id id) {
   const auto at = streams_.find(id);
   make_room(id, at->second);
+  unanswered_ -= at->second.unanswered;
   for (const auto slot : at->second.slots)
     to_slot(slot, store::unsubscribe_event{id});
   stream_ids_.erase({at->second.client, at->second.subscription});

@@ -24,10 +24,10 @@ std::size_t size_of(const store::checkpoint& unread) noexcept {
 
 } // namespace
 
-void watch_queue::add(const store::shared_records& records, std::shared_ptr<const store::checkpoint> rows) {
-  using kind = store::watch_record::kind;
+void watch_queue::add(store::shared_records records, std::shared_ptr<const store::checkpoint> rows) {
   const auto& [owner, all] = records;
   const auto before = bytes_;
+  const bool is_beginning = ends_beginning(all.back());
   for (const auto& record : all) {
     bytes_ += size_of(record);
     listed_bytes_ += is_snapshot_row(record) ? size_of(record) : 0;
@@ -39,9 +39,9 @@ void watch_queue::add(const store::shared_records& records, std::shared_ptr<cons
       parts_.push_back({{owner, all.first(all.size() - 1)}});
     parts_.push_back({{owner, all.last(1)}, std::make_shared<unread_rows>(unread_rows{std::move(rows)})});
   } else {
-    parts_.push_back({records});
+    parts_.push_back({std::move(records)});
   }
-  if (const auto last = all.back().what; last == kind::snapshot_end || last == kind::resumed)
+  if (is_beginning)
     beginning_bytes_ += bytes_ - before;
 }
 
@@ -79,10 +79,13 @@ watch_queue::frame watch_queue::take_frame(std::optional<std::size_t> pace) {
       bytes_ -= size;
       listed_bytes_ -= out.ends_amid_snapshot ? size : 0;
     }
-    out.records.push_back({owner, records.first(count)});
-    records = records.subspan(count);
-    if (records.empty())
-      parts_.pop_front();
+    if (count < records.size()) {
+      out.records.push_back({owner, records.first(count)});
+      records = records.subspan(count);
+      continue;
+    }
+    out.records.push_back(std::move(first.told)); // to count the owner's references took a tenth of a node's time
+    parts_.pop_front();
   }
   if (empty())
     *this = {};

@@ -26,8 +26,13 @@ public:
     bool ends_amid_snapshot = false;
   };
 
+  /// It is the last of what a slot begins with: of its snapshot, or of what was missed.
+  [[nodiscard]] static bool ends_beginning(const store::watch_record& record) noexcept {
+    return record.what == store::watch_record::kind::snapshot_end || record.what == store::watch_record::kind::resumed;
+  }
+
   /// @param records, rows as of a store::publish_action. REQUIRES: there are records.
-  void add(const store::shared_records& records, std::shared_ptr<const store::checkpoint> rows);
+  void add(store::shared_records records, std::shared_ptr<const store::checkpoint> rows);
   /// What has to come from the disk before the next frame; mostly none.
   [[nodiscard]] std::optional<store::part_order> unread(std::size_t most_bytes = frame_bytes) const;
   /// What unread() said.

@@ -2,7 +2,7 @@
 // time where every edge watches the digests of all VNF classes, which change once a second.
 //
 // A real store node in this process, its disks in memory, behind the transport's frames. Who watches counts what
-// comes, and all has to; the time that takes is not the node's.
+// comes, and all has to; that has a thread of its own, whose time is not the node's.
 
 #include "actors/store/actor_store.hpp"
 #include "actors/store/frames.hpp"
@@ -23,6 +23,7 @@
 #include <chrono>
 #include <cstdio>
 #include <ctime>
+#include <deque>
 #include <future>
 #include <stdexcept>
 #include <thread>
@@ -41,9 +42,9 @@ constexpr store::slot_id slots = store::default_slot_count;
 constexpr auto patience = 60s;
 /// Of requests to open a watch.
 constexpr std::size_t most_under_way = 256;
-/// Snapshots of slots that are waited for at a time. With 64,000 at once a slow machine's shard is taken to stand
-/// still, and the streams end.
-constexpr std::size_t most_snapshots = 1024;
+/// What differs between the frames of two streams: table of segments, root pointer, subscription and sequence.
+constexpr std::size_t head_bytes = 32;
+constexpr std::size_t frames_kept = 16;
 /// Ten candidates with load and latency.
 constexpr std::size_t digest_bytes = 640;
 
@@ -62,7 +63,7 @@ struct tally {
   std::atomic<std::uint64_t> frames{0}, bytes{0}, marks{0};
   /// Told to all watches together: what they begin with, and changes.
   std::atomic<std::uint64_t> rows{0};
-  /// Of processor time, to read them.
+  /// Of processor time of the thread that reads them.
   std::atomic<double> seconds{0};
 
   void await_rows(std::uint64_t count) const {
@@ -96,28 +97,37 @@ private:
       ++told_.marks;
       return;
     }
-    const auto began = processor_seconds(CLOCK_THREAD_CPUTIME_ID);
-    if (const auto events = store::decode_watch_events(message.view())) {
-      told_.rows += static_cast<std::uint64_t>(
-          std::ranges::count_if(events->records, [](const auto& each) { return !each.entry.key.empty(); }));
-      if (!events->records.empty() && events->records.back().what == store::watch_record::kind::snapshot_entry)
-        runtime::cast(this, transport_, {"s1", std::string{store_node_name}},
-                      frame(store::frame_kind::watch_taken, store::watch_cancel{events->subscription}));
-      if (next_ < wanted_.size())
-        snapshots_ -= static_cast<std::size_t>(
-            std::ranges::count(events->records, store::watch_record::kind::snapshot_end, &store::watch_record::what));
-      open_more();
+    told_.rows += rows_of(message);
+    told_.seconds = processor_seconds(CLOCK_THREAD_CPUTIME_ID);
+  }
+
+  /// One thread can't decode for a thousand edges, so a frame with the very records of a recent one is only compared.
+  std::uint64_t rows_of(const runtime::wire_message& message) {
+    const auto body = message.text();
+    for (const auto& [known, rows] : recent_)
+      if (body.size() > head_bytes && known.text().substr(head_bytes) == body.substr(head_bytes))
+        return rows;
+    const auto events = store::decode_watch_events(message.view());
+    if (!events || events->records.empty())
+      throw std::runtime_error{"a frame can't be read"};
+    const auto rows = static_cast<std::uint64_t>(
+        std::ranges::count_if(events->records, [](const auto& each) { return !each.entry.key.empty(); }));
+    if (events->records.back().what == store::watch_record::kind::snapshot_entry) {
+      runtime::cast(this, transport_, {"s1", std::string{store_node_name}},
+                    frame(store::frame_kind::watch_taken, store::watch_cancel{events->subscription}));
+      return rows;
     }
-    told_.seconds += processor_seconds(CLOCK_THREAD_CPUTIME_ID) - began;
+    recent_.emplace_front(runtime::make_message(message.kind, body), rows); // a copy: its own bytes take of the window
+    recent_.resize(std::min(recent_.size(), frames_kept));
+    return rows;
   }
 
   void open_more() {
-    while (next_ < wanted_.size() && next_ - running_ < most_under_way && snapshots_ < most_snapshots)
+    while (next_ < wanted_.size() && next_ - running_ < most_under_way)
       open(wanted_[next_++]);
   }
 
   void open(const store::watch_request& one) {
-    snapshots_ += one.slots.size();
     runtime::request(this, transport_, {"s1", std::string{store_node_name}},
                      frame(store::frame_kind::watch_request, one), patience)
         .then(
@@ -135,7 +145,8 @@ private:
   std::vector<store::watch_request> wanted_;
   tally& told_;
   std::promise<void>& opened_;
-  std::size_t next_ = 0, running_ = 0, snapshots_ = 0;
+  std::size_t next_ = 0, running_ = 0;
+  std::deque<std::pair<runtime::wire_message, std::uint64_t>> recent_;
 };
 
 /// Writes rows, one batch after the other.
@@ -218,7 +229,7 @@ public:
   }
   void watch(std::vector<store::watch_request> wanted) {
     std::promise<void> opened;
-    add(edges_, store_client_name, system_.spawn<watchers>(edges_, std::move(wanted), told, opened));
+    add(edges_, store_client_name, system_.spawn<watchers, caf::detached>(edges_, std::move(wanted), told, opened));
     caf::anon_send(actors_.back(), runtime::tick_atom_v); // not before it has its name: rows sent to none are lost
     await(opened);
   }
