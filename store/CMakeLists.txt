@@ -6,15 +6,15 @@ glocal_library(glocal_store
           register_generation.cpp register_generation_codec.cpp replica.cpp
           replica_backup.cpp replica_catch_up.cpp replica_clients.cpp replica_codec.cpp replica_log.cpp replica_primary.cpp
           rocksdb_engine.cpp rocksdb_engine_env.cpp rocksdb_engine_file.cpp rocksdb_engine_keys.cpp
-          rocksdb_engine_merges.cpp rocksdb_engine_rows.cpp row_index.cpp segment_log.cpp shared_entry.cpp slot_recovery.cpp slot_state.cpp
-          slot_table.cpp slot_table_leases.cpp slot_table_memory.cpp types.cpp watch_hub.cpp watch_merge.cpp
+          rocksdb_engine_merges.cpp rocksdb_engine_rows.cpp row_index.cpp segment_log.cpp shared_entry.cpp shared_watches.cpp
+          slot_recovery.cpp slot_state.cpp slot_table.cpp slot_table_leases.cpp slot_table_memory.cpp types.cpp watch_hub.cpp watch_merge.cpp
   LINKS glocal_base glocal_schema RocksDB::rocksdb)
 
 glocal_test(store_test
   SOURCES codec_test.cpp confirm_rounds_test.cpp due_heap_test.cpp engine_test.cpp few_test.cpp hash_ring_test.cpp local_store_test.cpp memory_register_test.cpp
           merge_pace_test.cpp packed_command_test.cpp page_builder_test.cpp placement_test.cpp read_cache_test.cpp register_generation_test.cpp
           replica_catch_up_test.cpp replica_codec_test.cpp replica_test.cpp rocksdb_engine_keys_test.cpp rocksdb_engine_merges_test.cpp
-          segment_log_test.cpp slot_recovery_test.cpp slot_state_test.cpp slot_table_test.cpp watch_merge_test.cpp
+          segment_log_test.cpp shared_watches_test.cpp slot_recovery_test.cpp slot_state_test.cpp slot_table_test.cpp watch_merge_test.cpp
   LINKS glocal_store)
 glocal_fuzzer(store_codec_fuzz SOURCES codec_fuzz.cpp LINKS glocal_store)
 glocal_fuzzer(segment_log_fuzz SOURCES segment_log_fuzz.cpp LINKS glocal_store)

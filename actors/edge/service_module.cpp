@@ -3,6 +3,7 @@
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
 #include "actors/policy/deal.hpp"
+#include "actors/store/names.hpp"
 #include "base/log.hpp"
 #include "dataplane/wire/drop_reason.hpp"
 #include "store/batches.hpp"
@@ -34,11 +35,12 @@ service_module::service_module(caf::actor_config& config, service_module_setting
                                std::shared_ptr<runtime::directory> directory)
     : runtime::observed_actor{config, "service module",
                               edge_names::service_module(settings.edge, settings.service.name)},
-      settings_{std::move(settings)}, directory_{std::move(directory)},
-      store_{*this, std::move(store_client), {settings_.decision_deadline}}, chooser_{settings_.service.policy,
-                                                                                      settings_.service.chain,
-                                                                                      settings_.edge, settings_.seed,
-                                                                                      settings_.service.branches} {}
+      settings_{std::move(settings)}, directory_{std::move(directory)}, store_{*this,
+                                                                               std::move(store_client),
+                                                                               {settings_.decision_deadline,
+                                                                                directory_->find(store_cache_name)}},
+      chooser_{settings_.service.policy, settings_.service.chain, settings_.edge, settings_.seed,
+               settings_.service.branches} {}
 
 caf::behavior service_module::make_behavior() {
   watch_global_state();
@@ -66,7 +68,8 @@ void service_module::watch_global_state() {
   }
   if (policy::weighs_links(settings_.service.policy.kind))
     (void)store_.watch(store::table::links, "", [this](const watch_event& event) { follow_link(event); });
-  (void)store_.watch(store::table::paths, "", [this](const watch_event& event) {
+  // A path's row has its service's name as it is spelled.
+  (void)store_.watch_containing(store::table::paths, settings_.service.name, [this](const watch_event& event) {
     if (event.what == watch_event::kind::live && !std::exchange(paths_live_, true)) {
       ask_for_flows();
       erase_left_rows();

@@ -2,6 +2,7 @@
 
 #include "actors/store/frames.hpp"
 #include "actors/store/names.hpp"
+#include "base/log.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -133,6 +134,10 @@ void client_watches::on_reply(const key& name, store::subscription_id id, const 
     heard_[opened.node] = self_.system().clock().now();
     return;
   }
+  if (reply.reply.error() == store::store_error::overloaded && !std::exchange(has_said_refused_, true))
+    spdlog::error("store node {} takes no more watches of this node, which has {}; the others wait. An edge with many "
+                  "services needs store.cache, which has them share a few",
+                  ring_->nodes()[opened.node].name, watches_.size());
   std::set<store::slot_id> served{opened.slots.begin(), opened.slots.end()}, refused;
   const auto node = opened.node;
   lose(name, watch, id, false, reply.refused.empty());

@@ -107,7 +107,7 @@ private:
   /// Whose each stream is.
   std::map<store::subscription_id, key> subscriptions_;
   store::subscription_id next_subscription_;
-  bool tick_armed_ = false;
+  bool tick_armed_ = false, has_said_refused_ = false;
   counters counters_;
 };
 

@@ -91,6 +91,8 @@ struct watch_open {
   std::vector<store::slot_revision> from{};
   /// The only slot that can have such keys.
   std::optional<store::slot_id> only{};
+  /// Rows whose values lack this text may be left out, as in store::shared_watches.
+  std::string containing{};
 };
 struct watch_close {
   caf::actor_id watcher = 0;

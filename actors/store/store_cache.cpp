@@ -19,10 +19,14 @@ constexpr std::chrono::milliseconds cache_grace{500};
 
 store_cache::store_cache(caf::actor_config& config, const store::cache_options& options, caf::actor client)
     : runtime::observed_actor{config, "store cache", std::string{store_cache_name}}, client_{std::move(client)},
-      cache_{options}, watches_{std::make_unique<actor_store>(*this, client_)} {}
+      cache_{options} {}
 
 caf::behavior store_cache::make_behavior() {
-  return caf::message_handler{
+  set_down_handler([this](const caf::down_msg& down) {
+    while (const auto who = shared_.any_of(down.source.id()))
+      leave(*who);
+  });
+  return {
       [this](messages::execute& request) {
         auto promise = make_response_promise();
         if (!has_cached(request.operations))
@@ -54,10 +58,23 @@ caf::behavior store_cache::make_behavior() {
       },
       [this](messages::scan& request) { return delegate(client_, std::move(request)); },
       [this](const messages::lease& request) { return lease(request); },
-      [this](messages::watch_open& request) { return delegate(client_, std::move(request)); },
-      [this](const messages::watch_close& request) { return delegate(client_, request); },
-  }
-      .or_else(watches_->handler());
+      [this](messages::watch_open& request) {
+        if (store::may_be_cached(request.of) && request.from.empty() && !request.only)
+          share(caf::actor_cast<caf::actor>(current_sender()), request);
+        else
+          delegate(client_, std::move(request));
+      },
+      [this](const messages::watch_close& request) {
+        if (shared_.has({request.watcher, request.id}))
+          leave({request.watcher, request.id});
+        else
+          send(client_, request);
+      },
+      [this](const messages::watch_delivery& delivery) {
+        for (auto& [who, events] : shared_.follow(delivery.id, delivery.events))
+          tell(who, std::move(events));
+      },
+  };
 }
 
 /// What has nothing that may be cached passes without being looked at, and so does what the client will refuse.
@@ -153,11 +170,39 @@ caf::response_promise store_cache::lease(const messages::lease& asked) {
 
 void store_cache::open_watch(store::table of) {
   if (watched_.insert(of).second)
-    (void)watches_->watch(of, "", [this, of](const store::watch_event& event) { cache_.follow(of, event); });
+    join({id(), static_cast<store::watch_id>(of)}, {of});
+}
+
+void store_cache::share(const caf::actor& watcher, const messages::watch_open& request) {
+  if (watchers_.emplace(watcher->id(), watcher).second)
+    monitor(watcher);
+  join({watcher->id(), request.id}, {request.of, request.prefix, request.containing});
+}
+
+void store_cache::join(const store::shared_watches::member& who, const store::shared_watches::interest& wanted) {
+  auto [events, opens] = shared_.join(who, wanted);
+  if (opens)
+    send(client_, messages::watch_open{opens->id, wanted.of, std::move(opens->prefix)});
+  if (!events.empty())
+    tell(who, std::move(events));
+}
+
+void store_cache::leave(const store::shared_watches::member& who) {
+  if (const auto feed = shared_.leave(who))
+    send(client_, messages::watch_close{id(), *feed});
+  if (!shared_.any_of(who.first))
+    demonitor(watchers_.extract(who.first).mapped());
+}
+
+void store_cache::tell(const store::shared_watches::member& who, std::vector<store::watch_event> events) {
+  if (who.first != id())
+    return send(watchers_.at(who.first), messages::watch_delivery{who.second, std::move(events)});
+  for (const auto& event : events)
+    cache_.follow(static_cast<store::table>(who.second), event);
 }
 
 void store_cache::on_exit() {
-  watches_.reset();
+  watchers_.clear();
   client_ = {};
 }
 
@@ -182,7 +227,10 @@ runtime::state_entries store_cache::state_summary() const {
                              {"suspect", std::to_string(all.suspect)},
                              {"entries", std::to_string(cache_.size())},
                              {"bytes", std::to_string(cache_.bytes())},
-                             {"evictions", std::to_string(cache_.evictions())}};
+                             {"evictions", std::to_string(cache_.evictions())},
+                             {"watches", std::to_string(shared_.member_count())},
+                             {"feeds", std::to_string(shared_.feed_count())},
+                             {"feed_rows", std::to_string(shared_.row_count())}};
   out.insert(out.end(), tables.begin(), tables.end());
   return out;
 }

@@ -7,17 +7,19 @@
 // silence_limit, a tick of the client's (1 s) and what a store node may be behind its primary (0.9 s, then it ends its
 // streams) old: 5 s in all; some milliseconds in fact. Callers read their own writes, and those of all others here.
 //
-// Batches without a table that may be cached, scans, leases and watches pass without being looked at.
+// Watches of the tables that may be cached are shared (store/shared_watches.hpp), its own too, and have the same bound.
+//
+// Batches without such a table, other watches, scans and leases pass without being looked at.
 
-#include "actors/store/actor_store.hpp"
 #include "actors/store/messages.hpp"
 #include "runtime/observed.hpp"
 #include "store/read_cache.hpp"
+#include "store/shared_watches.hpp"
 
 #include <caf/response_promise.hpp>
 
 #include <functional>
-#include <memory>
+#include <map>
 #include <set>
 #include <vector>
 
@@ -30,7 +32,7 @@ public:
 
   caf::behavior make_behavior() override;
   [[nodiscard]] runtime::state_entries state_summary() const override;
-  /// Lets go of the client.
+  /// Lets go of the client and the watchers.
   void on_exit() override;
 
 private:
@@ -50,11 +52,17 @@ private:
   void settle(passed_batch& passed, const store::batch_reply& reply);
   caf::response_promise lease(const store_messages::lease& request);
   void open_watch(store::table of);
+  void share(const caf::actor& watcher, const store_messages::watch_open& request);
+  void join(const store::shared_watches::member& who, const store::shared_watches::interest& wanted);
+  void leave(const store::shared_watches::member& who);
+  void tell(const store::shared_watches::member& who, std::vector<store::watch_event> events);
 
   caf::actor client_;
   store::read_cache cache_;
-  /// Null after the end. Its watches are this actor's own.
-  std::unique_ptr<actor_store> watches_;
+  /// Its feeds are this actor's watches at the client. For its reads this actor is a member, by the table's number.
+  store::shared_watches shared_;
+  /// Other actors that are members.
+  std::map<caf::actor_id, caf::actor> watchers_;
   std::set<store::table> watched_;
 };
 

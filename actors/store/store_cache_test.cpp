@@ -40,6 +40,13 @@ struct cached_cluster : store_cluster {
     REQUIRE(done);
   }
   std::string said(const std::string& key) { return state("store cache", key); }
+  /// The store nodes have clients too.
+  std::size_t of_clients(const std::string& key) {
+    std::size_t sum = 0;
+    for (const auto& each : states("store client", key))
+      sum += std::stoul(each);
+    return sum;
+  }
 
   caf::actor cache;
   std::unique_ptr<remote_store> cached;
@@ -58,9 +65,9 @@ TEST_CASE_METHOD(cached_cluster, "a second read costs no frame, and follows what
   write_elsewhere("p", "1");
   CHECK(value("p") == "1"); // opens the watch
   CHECK(value("p") == "1"); // fills
-  const auto frames = state("store client", "frames");
+  const auto frames = of_clients("frames");
   CHECK(value("p") == "1");
-  CHECK(state("store client", "frames") == frames);
+  CHECK(of_clients("frames") == frames);
   CHECK(said("paths_hits") == "1");
   CHECK(said("hit_percent") == "33");
   write_elsewhere("p", "2");
@@ -143,4 +150,46 @@ TEST_CASE_METHOD(cached_cluster, "what a revoked lease took is not read again") 
   sim.run();
   REQUIRE(revoked);
   CHECK(value("p").empty());
+}
+
+TEST_CASE_METHOD(cached_cluster,
+                 "more watches than a store node takes are all live, and a change comes once for them") {
+  const auto count = 2 * store_node_settings{}.max_streams_per_client;
+  write_elsewhere("p", "1");
+  std::size_t live = 0;
+  std::map<std::string, std::size_t> told;
+  for (std::size_t i = 0; i < count; ++i)
+    (void)cached->watch(table::paths, i % 2 == 0 ? "p" : "q" + std::to_string(i), [&](const auto& event) {
+      live += event.what == store::watch_event::kind::live ? 1 : 0;
+      told[event.entry.value] += event.what == store::watch_event::kind::put ? 1 : 0;
+    });
+  sim.advance(1s);
+  CHECK(live == count);
+  CHECK(told["1"] == count / 2);
+  const auto events = of_clients("watch_events");
+  write_elsewhere("p", "2");
+  sim.advance(1s);
+  CHECK(told["2"] == count / 2);
+  CHECK(of_clients("watch_events") == events + 1);
+}
+
+TEST_CASE_METHOD(cached_cluster, "a shared watch outlives who opened it, and ends with the last who has it") {
+  write_elsewhere("p", "1");
+  const auto others = of_clients("watches");
+  const auto opener = sim.own(sim.system().spawn<store_user>("opener", cache));
+  remote_store first{opener};
+  (void)first.watch(table::paths, "", [](const auto&) {});
+  sim.advance(1s);
+  std::vector<std::string> told;
+  const auto id = cached->watch(table::paths, "", [&](const auto& event) { told.push_back(event.entry.value); });
+  sim.run();
+  caf::anon_send_exit(opener, caf::exit_reason::kill);
+  write_elsewhere("p", "2");
+  sim.advance(1s);
+  CHECK(told == std::vector<std::string>{"1", "", "2"});
+  CHECK(said("watches") == "1");
+  CHECK(of_clients("watches") == others + 1);
+  cached->unwatch(id);
+  sim.run();
+  CHECK(of_clients("watches") == others);
 }

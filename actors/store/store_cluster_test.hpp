@@ -87,7 +87,7 @@ enum class register_kind : std::uint8_t { shared, embedded };
 
 class store_cluster : public glocal::store::contract_fixture {
 public:
-  static constexpr auto deadline = actor_store::options{}.deadline;
+  static inline const auto deadline = actor_store::options{}.deadline;
 
   struct store_host {
     runtime::transport transport;
