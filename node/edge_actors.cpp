@@ -72,6 +72,7 @@ std::vector<runtime::child_spec> edge_children(edge_surroundings in) {
     settings.attachments = here->ports.attachments;
     settings.most_visitors = here->config.flow.neighbours;
     settings.decision_deadline = here->config.flow.hold_timeout;
+    settings.detached_compiler = here->has_threads;
     settings.traces = here->traces;
     settings.accounts = here->accounts;
     settings.talkers = here->talkers;
@@ -129,7 +130,7 @@ std::vector<runtime::child_spec> edge_children(edge_surroundings in) {
     settings.rloc = here->self.underlay->rloc.address;
     settings.lease = here->lease;
     settings.first_port = here->ports.first_free;
-    settings.detached_driver = here->detached_driver;
+    settings.detached_driver = here->has_threads;
     settings.checks_functions = here->checks_functions;
     settings.tags = here->tags;
     return parent.spawn<actors::vnf_host>(settings, here->driver, here->fast_path.statistics(), std::move(supervisor),

@@ -41,7 +41,7 @@ struct edge_surroundings {
   std::shared_ptr<actors::left_rows> left_rows = std::make_shared<actors::left_rows>();
   std::shared_ptr<actors::path_tags> tags = std::make_shared<actors::path_tags>();
   /// Off where nothing blocks and time is virtual.
-  bool detached_driver = true;
+  bool has_threads = true;
   /// Off where functions and the other edges' switches are imagined.
   bool checks_functions = true;
 };

@@ -135,7 +135,7 @@ TEST_CASE("flows that are published together go on with their own answers, in wh
   first.reason = dataplane::packet_in_reason::rule;
   first.in_port = 1;
   first.tuple = taken;
-  first.rule_cookie = 1;
+  first.rule_cookie = cookie_of_web;
   first.hold = ++w.last_hold;
   w.fast_path.events.push_back(first);
   const auto second = w.raise(connection); // both are heard of at once
@@ -338,7 +338,7 @@ TEST_CASE("a path that was ended while a flow was on it comes back, and the swit
   // Once nobody is on it, it goes for good.
   dataplane::flow_removed end;
   end.forward = *parse_five_tuple(connection);
-  end.cookie = 1;
+  end.cookie = cookie_of_web;
   it.fast_path.events.push_back(end);
   caf::anon_send(it.e1.directory->find(edge_names::switch_agent("e1")), runtime::wake_atom_v);
   it.pass(100ms);
@@ -385,7 +385,7 @@ TEST_CASE("a flow that ended leaves the store, and a later one of that tuple is 
   const auto packet = w.raise(connection);
   dataplane::flow_removed ended;
   ended.forward = packet.tuple;
-  ended.cookie = 1;
+  ended.cookie = cookie_of_web;
   w.fast_path.events.push_back(ended);
   caf::anon_send(w.e1.directory->find(edge_names::switch_agent("e1")), runtime::wake_atom_v);
   w.pass(10ms);

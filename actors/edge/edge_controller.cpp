@@ -52,7 +52,10 @@ caf::behavior edge_controller::make_behavior() {
   return caf::message_handler{
       [this](runtime::sweep_atom) { fill_reserve(); },
       [this](runtime::tick_atom) { lease_held_ ? renew_lease() : grant_lease(); },
-      [this](caf::update_atom) { reconcile(); },
+      [this](caf::update_atom) {
+        is_stale_ = false;
+        reconcile();
+      },
       [this](runtime::wake_atom) {
         is_checking_ = false;
         reconcile();
@@ -210,7 +213,7 @@ void edge_controller::watch_catalogue() {
     if (event.what == watch_event::kind::live) {
       catalogue_live_ = true;
       // After what was delivered before it, so that a service's classes are known when its rules are bound.
-      return send(this, caf::update_atom::value);
+      return mark_stale();
     }
     if (event.what != watch_event::kind::put && event.what != watch_event::kind::erase)
       return;
@@ -223,7 +226,7 @@ void edge_controller::watch_catalogue() {
       follow(classes_, model::keys::all_vnf_classes);
     }
     if (catalogue_live_)
-      send(this, caf::update_atom::value);
+      mark_stale();
   });
 }
 
@@ -255,8 +258,14 @@ void edge_controller::watch_paths() {
       paths_[path->service].emplace(*id, path->tenant);
     const bool was_last = std::erase_if(paths_, [](const auto& each) { return each.second.empty(); }) > 0;
     if ((is_first || was_last) && catalogue_live_)
-      send(this, caf::update_atom::value);
+      mark_stale();
   });
+}
+
+/// Behind what is in the mailbox already: many changes make one look at all services.
+void edge_controller::mark_stale() {
+  if (!std::exchange(is_stale_, true))
+    send(this, caf::update_atom::value);
 }
 
 std::map<std::string, model::service> edge_controller::wanted_services() const {
@@ -300,7 +309,7 @@ void edge_controller::reconcile() {
       changed |= std::exchange(known->second.stateful, stateful) != stateful;
       continue;
     }
-    const service_binding binding{next_cookie_++, service, stateful};
+    const service_binding binding{cookie_of(service), service, stateful};
     bound_.insert_or_assign(name, binding);
     start_module(name, binding);
     changed = true;

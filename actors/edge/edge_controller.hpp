@@ -77,6 +77,7 @@ private:
   void check_presumed();
   void watch_paths();
   [[nodiscard]] std::map<std::string, model::service> wanted_services() const;
+  void mark_stale();
   void reconcile();
   void start_module(const std::string& name, const service_binding& binding);
   void stop_module(const std::string& name);
@@ -105,9 +106,9 @@ private:
   std::set<std::string> rewriting_;
   /// By service, of those that have any: its paths and their tenants.
   std::map<std::string, std::map<model::path_id, model::tenant_id>> paths_;
-  /// Services with a module, by name; the cookie is never used again for another binding.
+  /// Services with a module, by name.
   std::map<std::string, service_binding> bound_;
-  std::uint64_t next_cookie_ = 1;
+  bool is_stale_ = false;
 };
 
 } // namespace glocal::actors

@@ -32,7 +32,7 @@ TEST_CASE("a flow that a former process decided is this one's when a reply asks 
   const auto tuple = w.raise(connection).tuple;
   auto record = w.published(connection).value();
   const auto key = model::keys::flow(0, tuple);
-  w.tell(dataplane::flow_removed{.forward = tuple, .cookie = 1, .path = record.path});
+  w.tell(dataplane::flow_removed{.forward = tuple, .cookie = cookie_of_web, .path = record.path});
   const bool is_ours = GENERATE(true, false);
   record.initiator = is_ours ? "e1" : "e2";
   w.put(store::table::flows, key, model::encode(record));
@@ -62,7 +62,7 @@ TEST_CASE("a module takes over the flows of the one before it: their rows last a
   w.tell(dataplane::flow_listed{0, tuple, first.path});
   REQUIRE(w.published(connection) == first);
   CHECK(w.execute(store::get_op{store::table::flows, key}).found->lease == 77);
-  w.tell(dataplane::flow_removed{.forward = tuple, .cookie = 1, .path = first.path});
+  w.tell(dataplane::flow_removed{.forward = tuple, .cookie = cookie_of_web, .path = first.path});
   CHECK_FALSE(w.published(connection));
 }
 
@@ -106,7 +106,7 @@ TEST_CASE("the services of the cluster file count until a MANO has begun the cat
   CHECK_FALSE(w.e1.directory->find(module));
   start_again();
   CHECK_FALSE(w.e1.directory->find(module));
-  CHECK(w.fast_path.all<dataplane::set_classifier>().size() == 1); // not with the service first
+  CHECK(w.fast_path.all<dataplane::set_classifier>().empty()); // it has these rules; none with the service first
 }
 
 TEST_CASE("a new controller ends the module of a service that went meanwhile") {

@@ -43,7 +43,7 @@ struct world_with_nat : world {
     for (int i = 1; i <= count; ++i) {
       dataplane::packet_in packet;
       packet.tuple = *parse_five_tuple("tcp 10.1.0.7:" + std::to_string(++last_hold) + " > 203.0.113.9:80");
-      packet.rule_cookie = 1;
+      packet.rule_cookie = cookie_of_web;
       packet.hold = last_hold;
       if (i % 100 == 0)
         tell(packet);

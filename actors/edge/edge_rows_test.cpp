@@ -37,7 +37,7 @@ struct world_with_flow : world {
         model::encode(model::eid_mapping{0, eid, edge, edge == "e1" ? rloc_of_e1 : rloc_of_dc, std::nullopt, "cafe"}));
   }
 
-  dataplane::flow_removed end{.cookie = 1};
+  dataplane::flow_removed end{.cookie = cookie_of_web};
 };
 
 /// While it lasts the edge sends half a Mbit/s: the rows of 4,000 flows take 15 s.
@@ -258,8 +258,9 @@ TEST_CASE("an edge with a thin link publishes and erases many rows without crowd
   w.pass(20s);
   CHECK(w.published(to_string(flow)));
   for (flow.destination_port = 1000; flow.destination_port < 1000 + flows; ++flow.destination_port)
-    w.fast_path.events.emplace_back(dataplane::flow_removed{.forward = flow, .cookie = 1, .path = w.end.path});
-  w.tell(dataplane::flow_removed{.forward = flow, .cookie = 1, .path = w.end.path});
+    w.fast_path.events.emplace_back(
+        dataplane::flow_removed{.forward = flow, .cookie = cookie_of_web, .path = w.end.path});
+  w.tell(dataplane::flow_removed{.forward = flow, .cookie = cookie_of_web, .path = w.end.path});
   w.pass(20s);
   CHECK_FALSE(w.published(to_string(flow)));
   CHECK(link.longest_wait < actor_store::options{}.deadline / 2);
@@ -395,7 +396,8 @@ TEST_CASE("a flow stays its service's when another has taken its traffic and is 
   ++other.priority;
   w.put(store::table::catalogue, model::keys::service("other"), model::encode(other));
   w.pass(1s);
-  w.tell(dataplane::packet_in{.reason = dataplane::packet_in_reason::rule, .tuple = w.end.forward, .rule_cookie = 2});
+  w.tell(dataplane::packet_in{
+      .reason = dataplane::packet_in_reason::rule, .tuple = w.end.forward, .rule_cookie = cookie_of(other)});
   w.pass(1s);
   const auto installed = w.fast_path.all<dataplane::install_flow>();
   REQUIRE(installed.size() == 2);

@@ -364,7 +364,7 @@ TEST_CASE("what would be decided is foretold from rule to egress, and comes true
   publish_way(w);
   const auto foretold = ask<foretold_walk>(w, edge_names::switch_agent("e1"), question_of(connection));
   CHECK_FALSE(foretold->answer);
-  answer_probe(w, {record_of(trace_step::miss), record_of(trace_step::rule, 0, 1),
+  answer_probe(w, {record_of(trace_step::miss), record_of(trace_step::rule, 0, cookie_of_web),
                    record_of(trace_step::packet_in, asked_rule)});
   INFO(foretold->error);
   REQUIRE(foretold->answer);
@@ -404,7 +404,7 @@ TEST_CASE("what the store says of a flow is foretold to win") {
   w.put(store::table::flows, model::keys::flow(0, tuple),
         model::encode(model::flow_record{"web", "other-edge", 0x500, tuple, 0}));
   const auto foretold = ask<foretold_walk>(w, edge_names::switch_agent("e1"), question_of(connection));
-  answer_probe(w, {record_of(trace_step::rule, 0, 1), record_of(trace_step::packet_in, asked_rule)});
+  answer_probe(w, {record_of(trace_step::rule, 0, cookie_of_web), record_of(trace_step::packet_in, asked_rule)});
   REQUIRE(foretold->answer);
   const auto& entries = foretold->answer->entries;
   const auto hop = std::find_if(entries.begin(), entries.end(), [](const auto& each) { return each.what == "hop"; });
@@ -440,7 +440,7 @@ TEST_CASE("each end of a walk is foretold") {
   CHECK(last_of("tcp 10.1.0.7:1 > 9.9.9.9:2", {remote, record_of(trace_step::sent)}) == "delivered inet");
   constexpr auto reply = static_cast<std::uint8_t>(dataplane::packet_in_reason::reply_rule);
   CHECK(last_of("tcp 10.1.0.7:80 > 9.9.9.9:2",
-                {record_of(trace_step::rule, 1, 1), record_of(trace_step::packet_in, reply)}) ==
+                {record_of(trace_step::rule, 1, cookie_of_web), record_of(trace_step::packet_in, reply)}) ==
         "dropped e1: reply_unknown_flow");
   w.raise(connection);
   auto step = record_of(trace_step::path_step);
@@ -450,11 +450,11 @@ TEST_CASE("each end of a walk is foretold") {
   CHECK(last_of(connection, {record_of(trace_step::hit), step, record_of(trace_step::sent)}) == "delivered inet");
   w.put(store::table::digests, "firewall", model::encode(model::class_digest{"firewall", {}}));
   CHECK(last_of("tcp 10.1.0.7:5 > 203.0.113.9:80",
-                {record_of(trace_step::rule, 0, 1), record_of(trace_step::packet_in, asked_rule)}) ==
+                {record_of(trace_step::rule, 0, cookie_of_web), record_of(trace_step::packet_in, asked_rule)}) ==
         "dropped e1: decision_refused");
   w.simulation.network().partition({{"e1"}, {"s1"}});
   CHECK(last_of("tcp 10.1.0.7:80 > 9.9.9.9:2",
-                {record_of(trace_step::rule, 1, 1), record_of(trace_step::packet_in, reply)}) ==
+                {record_of(trace_step::rule, 1, cookie_of_web), record_of(trace_step::packet_in, reply)}) ==
         "dropped e1: store_unavailable");
 }
 

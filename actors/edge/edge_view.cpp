@@ -1,5 +1,7 @@
 #include "actors/edge/edge_view.hpp"
 
+#include "base/hash.hpp"
+
 #include <algorithm>
 #include <bitset>
 
@@ -7,9 +9,13 @@ namespace glocal::actors {
 
 using namespace dataplane;
 
-std::map<model::tenant_id, std::vector<rule>> compile_rules(const std::vector<service_binding>& services) {
+std::uint64_t cookie_of(const model::service& service) {
+  return hash_text(service.name, std::uint64_t{service.tenant} << 1 | (service.matches.empty() ? 1U : 0U));
+}
+
+rules_by_tenant compile_rules(const std::vector<service_binding>& services) {
   constexpr std::uint32_t begins = 1u << 18, drops_unknown = 1u << 17, drops_without_store = 1u << 16;
-  std::map<model::tenant_id, std::vector<rule>> rules;
+  rules_by_tenant rules;
   for (const auto& [cookie, service, stateful] : services) {
     const auto of_reply =
         (stateful ? drops_unknown : 0) | (service.on_store_loss == model::fallback::drop ? drops_without_store : 0);

@@ -27,14 +27,19 @@ struct service_binding {
   bool operator==(const service_binding&) const = default;
 };
 
+/// Of its name and tenant, and whether it has been removed: so rules that are still in the switch while the next are
+/// compiled lead to the service's present module, also after a restart.
+[[nodiscard]] std::uint64_t cookie_of(const model::service& service);
+
+/// Of those that have a service.
+using rules_by_tenant = std::map<model::tenant_id, std::vector<dataplane::rule>>;
+
 /// Every match of every service, and its mirror marked *reply*; their action is dataplane::rule_action. A mirror only
 /// says what a packet looks like, which its sender chooses. So whatever their services' priorities, it wins neither
 /// against a match nor against a mirror that would let less pass: nobody gets around a firewall by a source port. A
 /// match of a VLAN has no mirror: replies come by another link, and nothing in them says in which VLAN their flow
 /// began.
-/// @return by tenant, of those that have a service.
-[[nodiscard]] std::map<model::tenant_id, std::vector<dataplane::rule>>
-compile_rules(const std::vector<service_binding>& services);
+[[nodiscard]] rules_by_tenant compile_rules(const std::vector<service_binding>& services);
 
 /// Of the service that one of these rules is of.
 [[nodiscard]] constexpr std::uint16_t service_priority(std::uint32_t of_rule) noexcept {

@@ -155,6 +155,7 @@ struct store_writer : runtime::observed_actor {
   std::shared_ptr<store::op_result> out_;
 };
 
+inline const auto cookie_of_web = cookie_of({"web", 0, 0, {dataplane::rule_match{}}, {}, {}});
 inline const auto rloc_of_e1 = *parse_ip("172.16.1.2");
 inline const auto rloc_of_dc = *parse_ip("172.16.2.2");
 
@@ -261,7 +262,7 @@ struct world {
     packet.reason = reason;
     packet.in_port = 1;
     packet.tuple = *parse_five_tuple(tuple);
-    packet.rule_cookie = 1;
+    packet.rule_cookie = cookie_of_web;
     packet.hold = ++last_hold;
     packet.trace = trace;
     tell(packet);

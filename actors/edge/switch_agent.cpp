@@ -4,7 +4,6 @@
 #include "actors/model/keys.hpp"
 #include "base/log.hpp"
 #include "dataplane/switch/counters.hpp"
-#include "dataplane/switch/switch_rules.hpp"
 #include "dataplane/wire/drop_reason.hpp"
 #include "runtime/atoms.hpp"
 #include "runtime/drain_ring.hpp"
@@ -72,6 +71,9 @@ switch_agent::switch_agent(caf::actor_config& config, switch_agent_settings sett
 }
 
 caf::behavior switch_agent::make_behavior() {
+  const auto name_of_compiler = actor_name() + "/rules";
+  compiler_ = settings_.detached_compiler ? spawn<rule_compiler, caf::detached + caf::linked>(name_of_compiler)
+                                          : spawn<rule_compiler, caf::linked>(name_of_compiler);
   for (const auto& port : settings_.ports)
     submit(add_port{port});
   keep_ports_open();
@@ -190,7 +192,7 @@ void switch_agent::handle(std::span<const event> events) {
   };
   for (const auto& event : events) {
     if (const auto* removed = std::get_if<flow_removed>(&event)) {
-      // A service has another cookie once it was changed, or the edge started again.
+      // A service has another cookie once it was removed; a flow that others decided has none.
       const auto* present = binding_on(removed->path);
       const auto cookie = present != nullptr ? present->cookie : removed->cookie;
       if (const auto* binding = binding_of(cookie))
@@ -343,34 +345,6 @@ void switch_agent::watch_global_state() {
   (void)store_.watch(store::table::mappings, "", [this](const watch_event& event) { follow_mapping(event); });
 }
 
-void switch_agent::bind(const bind_services& bindings) {
-  bindings_ = bindings.services;
-  names_.services = bindings_;
-  if (std::exchange(rewriting_, bindings.rewriting) != rewriting_) {
-    all_paths_stale_ = true;
-    mark_stale();
-  }
-  ask_for_flows();
-  set_classifier order{build_switch_rules({}).value()};
-  for (const auto& [tenant, compiled] : compile_rules(bindings_)) {
-    // No such service is accepted, but the catalogue may be older than the key.
-    if (settings_.projection == flow_projection::three_tuple &&
-        std::ranges::any_of(compiled, &rule_match::is_finer_than_three_tuple, &rule::match)) {
-      const std::string why =
-          "a service of the catalogue matches ports or ICMP types, and flows are 3-tuples; change it or delete it";
-      spdlog::error("the services' rules were refused: {}", why);
-      return note_error(why);
-    }
-    const auto wide = rules_by_packet(compiled);
-    auto rules = build_switch_rules(compiled), by_packet = build_switch_rules(wide);
-    if (!rules || !by_packet)
-      return note_error("the services' rules were refused: " +
-                        std::string{to_string((rules ? by_packet : rules).error().what)});
-    order.by_tenant.push_back({tenant, std::move(*rules), wide.empty() ? nullptr : std::move(*by_packet)});
-  }
-  submit(std::move(order));
-}
-
 void switch_agent::mark_stale() {
   if (std::exchange(stale_, true))
     return;
@@ -515,24 +489,9 @@ void switch_agent::submit_waiting() {
   }
 }
 
-const service_binding* switch_agent::binding_of(std::uint64_t cookie) const {
-  const auto found = std::find_if(bindings_.begin(), bindings_.end(),
-                                  [&](const service_binding& binding) { return binding.cookie == cookie; });
-  return found == bindings_.end() ? nullptr : &*found;
-}
-
-const service_binding* switch_agent::binding_on(model::path_id path) const {
-  const auto known = paths_.find(path);
-  if (known == paths_.end())
-    return nullptr;
-  const auto found =
-      std::ranges::find_if(bindings_, [&](const auto& each) { return each.service.name == known->second.service; });
-  return found == bindings_.end() ? nullptr : &*found;
-}
-
 runtime::state_entries switch_agent::state_summary() const {
   const auto number = [](std::uint64_t value) { return std::to_string(value); };
-  return {{"ready", mappings_live_ ? "true" : "false"},
+  return {{"ready", mappings_live_ && !awaits_rules_ ? "true" : "false"},
           {"missing_ports", std::to_string(missing_ports_.size())},
           {"packet_ins", number(tally_.packet_ins)},
           {"path_misses", number(tally_.path_misses)},

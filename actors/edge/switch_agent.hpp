@@ -19,6 +19,7 @@
 #include "actors/edge/outdated_rows.hpp"
 #include "actors/edge/path_accounts.hpp"
 #include "actors/edge/path_tags.hpp"
+#include "actors/edge/rule_compiler.hpp"
 #include "actors/edge/talkers.hpp"
 #include "actors/edge/trace_steps.hpp"
 #include "actors/store/actor_store.hpp"
@@ -64,6 +65,8 @@ struct switch_agent_settings {
   std::size_t most_paths = 4096;
   /// Hosts that have roamed here. For one more, the one that came first has to send something again to be found.
   std::size_t most_visitors = 65'536;
+  /// Its rule_compiler has a thread of its own. Else rules are not tuned.
+  bool detached_compiler = false;
   std::shared_ptr<trace_book> traces = std::make_shared<trace_book>();
   /// Outlives the agent: a restarted one goes on counting where this one did.
   std::shared_ptr<path_accounts> accounts = std::make_shared<path_accounts>();
@@ -89,8 +92,11 @@ public:
                caf::actor store_client, std::shared_ptr<runtime::directory> directory);
 
   caf::behavior make_behavior() override;
-  /// Who waits for an answer may hold this actor.
-  void on_exit() override { foretold_.clear(); }
+  /// Who waits for an answer may hold this actor; and the process waits for the compiler's thread.
+  void on_exit() override {
+    foretold_.clear();
+    rules_outdated_.request_stop();
+  }
   [[nodiscard]] runtime::state_entries state_summary() const override;
 
 private:
@@ -145,6 +151,8 @@ private:
   // Down: the switch follows the global state.
   void watch_global_state();
   void bind(const bind_services& bindings);
+  void set_rules(rules_by_tenant rules);
+  void take_rules(compiled_rules& done);
   /// Has what changed of `eids_` and `stale_paths_` go to the switch.
   void mark_stale();
   void refresh();
@@ -221,8 +229,16 @@ private:
   std::deque<store::operation> corrections_;
   bool is_correcting_ = false;
   std::vector<service_binding> bindings_;
+  /// Into them: both are asked for each flow that ends.
+  std::map<std::uint64_t, const service_binding*> by_cookie_;
+  std::map<std::string_view, const service_binding*> by_name_;
   /// Classes that rewrite.
   std::set<std::string> rewriting_;
+  /// What the compiler was given last, and whether the switch has yet to get it.
+  std::shared_ptr<const rules_by_tenant> rules_;
+  bool awaits_rules_ = false;
+  std::stop_source rules_outdated_;
+  caf::actor compiler_;
   bool mappings_live_ = false, paths_live_ = false;
   /// Rows of visitors are being erased.
   bool is_sending_off_ = false;

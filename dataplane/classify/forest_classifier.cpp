@@ -128,7 +128,7 @@ std::optional<build_error> forest_classifier::grow(forest<Words>& into, packed_r
   if (options.sets_shadowed_aside)
     into.shadowed = take_shadowed<Words>(all, into.templates, order);
   const auto refused = grow_forest<Words>(into, all, order, {outcomes(), rules_}, classes_.exact(), options.forest,
-                                          {options.max_rule_bytes, options.max_bytes});
+                                          {options.max_rule_bytes, options.max_bytes, options.ends_tuning});
   rules = {};
   return refused ? std::optional{build_error{code_of(refused->why), refused->rule}} : std::nullopt;
 }

@@ -38,6 +38,8 @@ struct classifier_options {
   /// Rules that never win (shadowed_rules.hpp) stand in no tree. Not so in a rule_table, where what shadows them may
   /// go.
   bool sets_shadowed_aside = false;
+  /// From then on the best options so far have to do.
+  std::stop_token ends_tuning{};
 };
 
 class forest_classifier final : public classifier {

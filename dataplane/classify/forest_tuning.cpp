@@ -185,6 +185,8 @@ private:
   /// @param handicap a factor of its cost.
   template <class Change>
   void consider(Change&& change, double handicap = 1) {
+    if (limits_.ends_tuning.stop_requested())
+      return;
     auto one = ranking_.empty() ? forest_options{} : ranking_.front().options;
     change(one);
     // More copies than have room would only take time.

@@ -5,6 +5,7 @@
 #include "dataplane/classify/forest_builder.hpp"
 
 #include <functional>
+#include <stop_token>
 
 namespace glocal::dataplane {
 
@@ -38,6 +39,8 @@ struct forest {
 struct forest_limits {
   double max_rule_bytes = 200;
   std::size_t max_bytes = 0;
+  /// No further options are tried.
+  std::stop_token ends_tuning{};
 };
 
 struct forest_refusal {

@@ -184,7 +184,7 @@ void edge_replay::parts::start_node(const node_config& node) {
                                  .uncached_client = [this, name = node.name] { return client_at(name); },
                                  .directory = here.directory,
                                  .traces = is_self ? traces : std::make_shared<actors::trace_book>(),
-                                 .detached_driver = false,
+                                 .has_threads = false,
                                  .checks_functions = false});
   simulation.own(simulation.system().spawn<runtime::supervisor>("edge/" + node.name, runtime::supervisor_options{},
                                                                 std::move(children), here.directory));

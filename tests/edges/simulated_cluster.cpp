@@ -273,7 +273,7 @@ std::vector<runtime::child_spec> simulated_cluster::children_of(machine& it) {
                                        .directory = it.transport.directory,
                                        .traces = std::make_shared<actors::trace_book>(),
                                        .tags = std::make_shared<actors::path_tags>(directory_ / (self.name + ".tags")),
-                                       .detached_driver = false};
+                                       .has_threads = false};
     add("edge/" + self.name, [here](caf::local_actor& parent) {
       return parent.spawn<runtime::supervisor>("edge/" + here.self.name, runtime::supervisor_options{},
                                                node::edge_children(here), here.directory);

@@ -1,0 +1,89 @@
+#include "actors/edge/rule_compiler.hpp"
+
+#include "base/thread.hpp"
+#include "dataplane/switch/switch_rules.hpp"
+
+#include <utility>
+
+namespace glocal::actors {
+
+using namespace dataplane;
+
+namespace {
+
+/// Of some lists only tuning finds a forest that is within the classifier's bounds.
+auto build_soon(std::span<const rule> rules, const std::stop_token& outdated) {
+  auto built = build_untuned_switch_rules(rules);
+  return built ? built : build_switch_rules(rules, outdated);
+}
+
+} // namespace
+
+rule_compiler::rule_compiler(caf::actor_config& config, std::string name)
+    : runtime::observed_actor{config, "rule compiler", std::move(name)} {}
+
+caf::behavior rule_compiler::make_behavior() {
+  if (getf(is_detached_flag)) {
+    name_thread("edge/rules");
+    give_way_on_waking();
+  }
+  return {
+      [this](const rules_to_compile& wanted) { return compile(wanted); },
+      [this](const rules_to_tune& wanted) { return tune(wanted.outdated); },
+  };
+}
+
+compiled_rules rule_compiler::compile(const rules_to_compile& wanted) {
+  if (wanted.outdated.stop_requested())
+    return {};
+  std::map<model::tenant_id, compiled_tenant> next;
+  for (const auto& [tenant, rules] : *wanted.all) {
+    if (const auto known = tenants_.find(tenant); known != tenants_.end() && known->second.rules == rules) {
+      next.insert(*known);
+      continue;
+    }
+    const auto wide = rules_by_packet(rules);
+    auto built = build_soon(rules, wanted.outdated), by_packet = build_soon(wide, wanted.outdated);
+    if (!built || !by_packet)
+      return {.refusal = std::string{to_string((built ? by_packet : built).error().what)}};
+    const bool is_one_leaf = rules.size() <= forest_options{}.leaf_rules;
+    next[tenant] = {rules, std::move(*built), wide.empty() ? nullptr : std::move(*by_packet), is_one_leaf};
+  }
+  tenants_ = std::move(next);
+  return {order()};
+}
+
+compiled_rules rule_compiler::tune(const std::stop_token& outdated) {
+  bool has_changed = false;
+  for (auto& [tenant, each] : tenants_) {
+    if (each.is_tuned || outdated.stop_requested())
+      continue;
+    auto built = build_switch_rules(each.rules, outdated);
+    each.is_tuned = !outdated.stop_requested();
+    if (built && each.is_tuned) {
+      each.classifier = std::move(*built);
+      has_changed = true;
+    }
+  }
+  return has_changed ? compiled_rules{order()} : compiled_rules{};
+}
+
+set_classifier rule_compiler::order() const {
+  set_classifier out{build_switch_rules({}).value()};
+  for (const auto& [tenant, each] : tenants_)
+    out.by_tenant.push_back({tenant, each.classifier, each.by_packet});
+  return out;
+}
+
+runtime::state_entries rule_compiler::state_summary() const {
+  std::size_t rules = 0, untuned = 0;
+  for (const auto& [tenant, each] : tenants_) {
+    rules += each.rules.size();
+    untuned += each.is_tuned ? 0 : each.rules.size();
+  }
+  return {{"tenants", std::to_string(tenants_.size())},
+          {"rules", std::to_string(rules)},
+          {"untuned_rules", std::to_string(untuned)}};
+}
+
+} // namespace glocal::actors
