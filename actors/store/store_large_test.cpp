@@ -199,7 +199,7 @@ TEST_CASE_METHOD(large_cluster, "watches that begin at once take turns, which th
       live += event.what == store::watch_event::kind::live ? 1 : 0;
       rows += event.what == store::watch_event::kind::put ? 1 : 0;
     });
-    if (i % 3 != 0)
+    if (i < 200)
       user->unwatch(id);
   }
   sim.run();
