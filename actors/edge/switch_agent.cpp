@@ -192,7 +192,7 @@ void switch_agent::handle(std::span<const event> events) {
   };
   for (const auto& event : events) {
     if (const auto* removed = std::get_if<flow_removed>(&event)) {
-      // A service has another cookie once it was removed; a flow that others decided has none.
+      // A service has another cookie once it was removed, and a flow that was looked up has none.
       const auto* present = binding_on(removed->path);
       const auto cookie = present != nullptr ? present->cookie : removed->cookie;
       if (const auto* binding = binding_of(cookie))
