@@ -108,3 +108,15 @@ TEST_CASE("of the many paths that a chain has been left at a function that rewri
   w.put_paths("web", {"firewall-1", "nat-1", "cache-1"}, path_crossings::many + 1);
   CHECK(w.begin_flows(100) == std::map<model::path_id, int>{{2, 100}});
 }
+
+TEST_CASE("the switch knows whether a path's function at another edge rewrites, also when its class changes") {
+  world w;
+  w.publish_service();
+  w.raise(connection);
+  CHECK_FALSE(w.fast_path.all<dataplane::set_path>().at(0).path.rewrites_elsewhere);
+  model::vnf_class firewall{"firewall", "netns", true, {}};
+  firewall.rewrites = true;
+  w.put(store::table::catalogue, model::keys::vnf_class("firewall"), model::encode(firewall));
+  w.pass(1s);
+  CHECK(w.fast_path.all<dataplane::set_path>().back().path.rewrites_elsewhere);
+}
