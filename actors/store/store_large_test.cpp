@@ -277,6 +277,23 @@ TEST_CASE_METHOD(large_cluster, "a lease that is granted again while a slot stil
   CHECK(value(table::flows, keys[0]) == "second");
 }
 
+TEST_CASE_METHOD(large_cluster, "a lease does not end because its last row in a slot is erased while it is renewed") {
+  const auto key = key_at("s2", table::flows);
+  writer.grant_lease(7, 4s, [](auto) {});
+  sim.run();
+  fill(table::flows, {key}, "flow", 7);
+  sim.network().set_faults([](const runtime::frame_event& frame) -> runtime::frame_verdict {
+    return {false, frame.from == "s2" ? 20ms : 0ms};
+  });
+  writer.execute({store::erase_op{table::flows, key, {}}}, [](const auto& results) { CHECK(results); });
+  sim.advance(5ms);
+  std::optional<bool> is_done;
+  const auto done = [&](const auto& said) { is_done = said.has_value(); };
+  GENERATE(true, false) ? writer.renew_lease(7, done) : writer.revoke_lease(7, done);
+  sim.advance(1s);
+  CHECK(is_done == true);
+}
+
 TEST_CASE_METHOD(large_cluster, "a renewal that was on its way when its lease ended says so") {
   const auto keys = keys_of(0, table::flows, 1);
   writer.grant_lease(7, 2s, [](auto) {});

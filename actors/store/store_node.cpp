@@ -212,6 +212,8 @@ store_node::answer store_node::on_lease(byte_view body) {
   for (const auto slot : slots_)
     if (serves(slot))
       joined.slots.insert(slot);
+  if (const auto known = leases_.find(decoded->lease))
+    joined.lives_until = known->expires_at;
   auto holders = leases_.holders(decoded->lease);
   std::erase_if(holders, [this](store::slot_id slot) { return holds(slot) && !answers(slot); });
   switch (decoded->action) {
@@ -377,8 +379,8 @@ void store_node::handle(store::slot_id slot, store::reply_action& action) {
     }
     finish_part(action.request, slot, batch);
   } else if (const auto lease = renewals_.find(action.request); lease != renewals_.end()) {
-    lease->second.ended |= std::ranges::any_of(
-        action.results, [](const auto& result) { return result.code == store::op_code::no_such_lease; });
+    const auto is_unknown = [](const auto& result) { return result.code == store::op_code::no_such_lease; };
+    lease->second.ended |= std::ranges::any_of(action.results, is_unknown) && now() >= lease->second.lives_until;
     finish_part(action.request, lease->second);
   }
 }

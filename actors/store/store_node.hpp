@@ -107,6 +107,8 @@ private:
     /// This node is their primary and has not refused.
     std::set<store::slot_id> slots;
     std::size_t open = 0;
+    /// Before this the lease can't have run out: a slot that does not know it has just had its last row erased.
+    store::timestamp lives_until{};
     bool ended = false;
   };
   struct open_scan {
