@@ -92,7 +92,7 @@ void store_cache::execute(messages::execute asked, const reply_callback& done) {
   passed.results.resize(operations.size());
   for (std::size_t i = 0; i < operations.size(); ++i) {
     auto& op = operations[i];
-    if (is_cached(op))
+    if (is_cached(op) && std::holds_alternative<get_op>(op)) // who writes a few rows need not hear of all
       open_watch(table_of(op));
     // Where something is written, the reads beside it are to see that.
     if (const auto* known = only_reads && is_cached(op) ? cache_.find(table_of(op), key_of(op)) : nullptr) {

@@ -76,6 +76,14 @@ TEST_CASE_METHOD(cached_cluster, "a second read costs no frame, and follows what
   CHECK(said("entries") == "1");
 }
 
+TEST_CASE_METHOD(cached_cluster, "a table that is only written here is not watched") {
+  cached->put(table::paths, "p", "1", 0, [](const auto& result) { CHECK(result); });
+  sim.advance(1s);
+  CHECK(said("feeds") == "0");
+  CHECK(value("p") == "1");
+  CHECK(said("feeds") == "1");
+}
+
 TEST_CASE_METHOD(cached_cluster, "what was written here is read here at once, and beside it in a batch") {
   REQUIRE(value("p").empty());
   const auto put = [&](const std::string& to) {
