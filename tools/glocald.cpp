@@ -22,6 +22,7 @@
 #include <pthread.h>
 #include <signal.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -33,6 +34,14 @@ enum exit_code { done = 0, failed = 1, usage = 2, invalid_config = 3, host_unfit
 
 /// As nginx has it.
 constexpr int upgrade_signal = SIGUSR2;
+
+/// A store node has a connection with each edge, and a shell's 1,024 descriptors are meant for programs that select().
+void allow_all_descriptors() {
+  if (rlimit files{}; ::getrlimit(RLIMIT_NOFILE, &files) == 0) {
+    files.rlim_cur = files.rlim_max;
+    (void)::setrlimit(RLIMIT_NOFILE, &files);
+  }
+}
 
 /// The signals this process ends by, blocked in every thread so that main() alone takes them, one after the other.
 sigset_t block_ending_signals() {
@@ -145,6 +154,8 @@ int run_node(const arguments& given) {
     return fit ? done : host_unfit;
   }
 
+  if (config->find_node(given.node)->has(glocal::node::role::store))
+    allow_all_descriptors();
   if (config->find_node(given.node)->has(glocal::node::role::edge))
     start_socket_closer();
   glocal::start_logging(given.node, given.log_level, given.log_format);

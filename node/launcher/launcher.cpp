@@ -14,6 +14,7 @@
 #include <deque>
 #include <fstream>
 #include <map>
+#include <numeric>
 #include <optional>
 #include <system_error>
 #include <thread>
@@ -262,16 +263,20 @@ private:
     return {};
   }
 
+  /// The store's first: all others wait for them, and a hundred that do keep the machine busy.
   result start_nodes() {
-    for (const auto& node : config_.nodes) {
+    std::vector<std::size_t> order(config_.nodes.size());
+    std::iota(order.begin(), order.end(), 0);
+    std::ranges::stable_partition(order, [this](std::size_t i) { return config_.nodes[i].has(role::store); });
+    lines_ = std::vector<life_line>(order.size());
+    for (const auto i : order) {
+      const auto& node = config_.nodes[i];
       std::vector<std::string> argv{
           options_.daemon.string(), "--config",   state_.config.string(),  "--node", node.name, "--run-dir",
           directory_.string(),      "--restarts", restarts_within_a_minute};
       if (config_.uses_tls())
         argv.insert(argv.end(), {"--certificates", certificates_.string()});
-      if (auto done =
-              start("node " + node.name, argv, node.name, log_path(directory_, node.name), lines_.emplace_back());
-          !done)
+      if (auto done = start("node " + node.name, argv, node.name, log_path(directory_, node.name), lines_[i]); !done)
         return done;
     }
     return {};
