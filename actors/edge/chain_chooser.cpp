@@ -25,6 +25,10 @@ bool fits(const std::vector<dataplane::rule_match>& matches, const five_tuple& t
 
 } // namespace
 
+double price_us(const model::link_state& link) noexcept {
+  return link.delay_us + std::clamp(link.loss, 0.0, 1.0) * retransmission_us;
+}
+
 chain_chooser::chain_chooser(const policy::settings& rule, std::vector<std::string> classes, const std::string& edge,
                              std::uint64_t seed, std::vector<model::chain_branch> branches)
     : rule_{rule}, classes_{std::move(classes)}, branches_{std::move(branches)}, routes_(1u << branches_.size()),
@@ -107,7 +111,7 @@ void chain_chooser::change_delays(Change change) {
 void chain_chooser::update(const model::link_state& link) {
   change_delays([&](policy::delay_table& delays) {
     const auto from = delays.number(link.from), to = delays.number(link.to);
-    delays.set(from, to, static_cast<float>(link.delay_us + std::clamp(link.loss, 0.0, 1.0) * retransmission_us));
+    delays.set(from, to, static_cast<float>(price_us(link)));
   });
 }
 
@@ -132,7 +136,8 @@ std::uint64_t chain_chooser::similarity(model::tenant_id tenant, const five_tupl
 }
 
 expected<shared_chain, no_candidate> chain_chooser::choose(model::tenant_id tenant, const five_tuple& tuple,
-                                                           std::chrono::nanoseconds now, explanation* why) {
+                                                           std::chrono::nanoseconds now, explanation* why,
+                                                           const std::string& egress) {
   auto& taken = route_of(tuple);
   if (!taken.planner) {
     if (why != nullptr)
@@ -146,6 +151,8 @@ expected<shared_chain, no_candidate> chain_chooser::choose(model::tenant_id tena
   flow.similarity = similarity(tenant, tuple);
   flow.now = now;
   flow.spares_paths = spares_paths_;
+  if (!egress.empty())
+    flow.egress = std::as_const(*taken.planner).delays().find(egress);
   const auto chosen = taken.planner->choose(flow);
   if (!chosen)
     return unexpected{no_candidate{taken.planner->classes()[chosen.error().index]}};

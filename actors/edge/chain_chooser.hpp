@@ -25,6 +25,9 @@ struct no_candidate {
   std::string vnf_class;
 };
 
+/// Of a link, to a policy: a lost packet counts as the 200 ms until it is sent again.
+[[nodiscard]] double price_us(const model::link_state& link) noexcept;
+
 /// An instance as a choice saw it.
 struct weighed_candidate {
   std::string instance, node;
@@ -52,7 +55,7 @@ public:
   void when_down(const std::string& vnf_class, model::fallback rule);
   /// Edges that do not answer this one: their instances are no candidates here, whatever is published.
   void unreachable(std::set<std::string> edges);
-  /// A newer measurement between two edges. A lost packet counts as the 200 ms until it is sent again.
+  /// A newer measurement between two edges.
   void update(const model::link_state& link);
   /// Nobody measures between these two edges any more.
   void erase_link(const std::string& from, const std::string& to);
@@ -70,9 +73,11 @@ public:
   };
 
   /// One instance per class, in order, or model::not_crossed; and counts the choice.
-  /// @param now any monotonic clock, for the age of reused chains. Cost: a few us; with `why`, O(candidates) texts.
+  /// @param now any monotonic clock, for the age of reused chains. @param egress the edge of the destination, if known.
+  /// Cost: a few us; with `why`, O(candidates) texts.
   [[nodiscard]] expected<shared_chain, no_candidate> choose(model::tenant_id tenant, const five_tuple& tuple,
-                                                            std::chrono::nanoseconds now, explanation* why = nullptr);
+                                                            std::chrono::nanoseconds now, explanation* why = nullptr,
+                                                            const std::string& egress = {});
 
   /// A choice that was not used after all (another edge's decision won): it no longer counts.
   void forget(const std::vector<std::string>& instances);

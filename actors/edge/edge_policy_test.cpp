@@ -84,6 +84,39 @@ TEST_CASE("measured links reach a policy that weighs them") {
   CHECK(decided(w) == "near");
 }
 
+TEST_CASE("a chain is as long as the way to the edge of its destination") {
+  world w;
+  w.web.policy = GENERATE(policy::kind::lowest_latency, policy::kind::locality);
+  publish(w, {"near", "on-the-way"});
+  w.put(store::table::digests, "firewall",
+        model::encode(model::class_digest{
+            "firewall", {{"near", "dc1", rloc_of_dc, 0, 0}, {"on-the-way", "dc2", rloc_of_dc, 0, 0}}}));
+  const auto measure = [&](const std::string& key, const model::link_state& link) {
+    w.put(store::table::links, key, model::encode(link));
+  };
+  const auto lead_to = [&](const std::string& edge) {
+    const auto all = *parse_prefix("0.0.0.0/0");
+    w.put(store::table::mappings, model::keys::mapping(0, all),
+          model::encode(model::eid_mapping{0, all, edge, *parse_ip("172.16.4.2")}));
+    w.pass(100ms);
+  };
+  measure("e1/dc1", {"e1", "dc1", 2000, 0});
+  measure("e1/dc2", {"e1", "dc2", 5000, 0});
+  measure("@dc1/internet", {"dc1", "internet", 12'000, 0});
+  measure("@dc2/internet", {"dc2", "internet", 5000, 0});
+  measure("@dc1/dc2", {"dc1", "dc2", 7000, 0});
+  CHECK(decided(w) == "near");
+  lead_to(GENERATE("internet", "dc2"));
+  CHECK(decided(w) == "on-the-way");
+  lead_to("unmeasured");
+  CHECK(decided(w) == "near");
+
+  // What edges without instances measure is no business of this one's.
+  measure("unmeasured/dc1", {"unmeasured", "dc1", 90'000, 0});
+  measure("unmeasured/dc2", {"unmeasured", "dc2", 100, 0});
+  CHECK(decided(w) == "near");
+}
+
 TEST_CASE("a chain whose paths were all steered to other instances gets a new one") {
   world w;
   w.publish_service();

@@ -97,6 +97,13 @@ const eid_view::place* eid_view::longest_match(model::tenant_id tenant, const ip
   return nullptr;
 }
 
+std::string eid_view::edge_of(const eid_route& route) const {
+  if (route.is_local())
+    return node_;
+  const auto known = mentions_.find(route.rloc);
+  return route.behind == far_end::edge && known != mentions_.end() ? known->second.node : std::string{};
+}
+
 void eid_view::reroute(const tenant_eid& eid) {
   const auto& [tenant, prefix] = eid;
   const auto is_taken = [this](const eid_route& route) {
@@ -119,6 +126,8 @@ void eid_view::reroute(const tenant_eid& eid) {
 void eid_view::count_rlocs(const place& row, int by) {
   if (row.behind == far_end::edge)
     count(row.rloc, &mentions::of_edge, by);
+  if (row.behind == far_end::edge && by > 0)
+    mentions_.at(row.rloc).node = row.node;
   for (const auto& rloc : row.site_rlocs)
     count(rloc, &mentions::of_site, by);
 }

@@ -58,6 +58,8 @@ public:
   [[nodiscard]] const place* find(model::tenant_id tenant, const ip_prefix& eid) const;
   /// That of the longest one that has the address. Cost: a search for each length.
   [[nodiscard]] const place* longest_match(model::tenant_id tenant, const ip_address& address) const;
+  /// Where a route of changed_routes() ends; empty when that is no edge.
+  [[nodiscard]] std::string edge_of(const dataplane::eid_route& route) const;
   [[nodiscard]] std::size_t size() const noexcept { return rows_.size(); }
   /// In the order in which they came.
   [[nodiscard]] const std::map<std::uint64_t, visitor>& visitors() const noexcept { return visitors_; }
@@ -71,6 +73,8 @@ private:
   /// How often an address is named as an edge's, and as a site's.
   struct mentions {
     int of_edge = 0, of_site = 0;
+    /// That of the latest row that names it as an edge's.
+    std::string node;
   };
 
   template <class Test>

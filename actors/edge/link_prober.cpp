@@ -1,5 +1,7 @@
 #include "actors/edge/link_prober.hpp"
 
+#include "actors/edge/chain_chooser.hpp"
+#include "actors/edge/watched_value.hpp"
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
 #include "base/log.hpp"
@@ -18,12 +20,17 @@ namespace {
 /// Weight of the latest measurement (RFC 6298 section 2).
 constexpr double newest = 0.125;
 
+/// Less is published as none, or a link would stay dearer for ever for one ping that it has lost.
+constexpr double traces_of_loss = 0.001;
+/// Thousands at once would be ahead of new flows in the switch's ring, and their answers would overrun its port.
+constexpr std::size_t pings_at_once = 64;
+
 /// What a policy would notice.
 bool differs(const model::link_state& now, const model::link_state& published) {
   constexpr double least_us = 100, least_share = 0.2, least_loss = 0.01;
   const auto change = std::abs(now.delay_us - published.delay_us);
   return (change > least_us && change > least_share * published.delay_us) ||
-         std::abs(now.loss - published.loss) > least_loss;
+         std::abs(now.loss - published.loss) > least_loss || (now.loss == 0 && published.loss != 0);
 }
 
 } // namespace
@@ -43,6 +50,8 @@ caf::behavior link_prober::make_behavior() {
   look();
   return caf::message_handler{
       [this](runtime::tick_atom) { look(); },
+      [this](runtime::sweep_atom) { ping_some(); },
+      [this](caf::update_atom) { refresh_links(); },
       [this](const agent_started&) { tell_detours(); },
       // The lease took what was published with it.
       [this](const lease_regained&) {
@@ -55,85 +64,74 @@ caf::behavior link_prober::make_behavior() {
 
 void link_prober::watch_global_state() {
   (void)store_.watch(store::table::instances, "", [this](const watch_event& event) {
-    const auto instance =
-        event.what == watch_event::kind::put ? model::decode<model::vnf_instance>(event.entry.value) : std::nullopt;
-    if (instance)
-      follow("instance/" + event.entry.key, instance->node, instance->rloc);
+    if (const auto instance = value_of<model::vnf_instance>(event))
+      follow("instance/" + event.entry.key, {{instance->node, instance->rloc}});
     else if (event.what == watch_event::kind::erase)
-      follow("instance/" + event.entry.key, {}, {});
+      follow("instance/" + event.entry.key, {});
   });
   (void)store_.watch(store::table::mappings, "", [this](const watch_event& event) {
-    const auto mapping =
-        event.what == watch_event::kind::put ? model::decode<model::eid_mapping>(event.entry.value) : std::nullopt;
-    if (mapping)
-      follow("mapping/" + event.entry.key, mapping->node, mapping->rloc);
+    if (const auto mapping = value_of<model::eid_mapping>(event))
+      follow("mapping/" + event.entry.key, {{mapping->node, mapping->rloc, mapping->eid.length}});
     else if (event.what == watch_event::kind::erase)
-      follow("mapping/" + event.entry.key, {}, {});
+      follow("mapping/" + event.entry.key, {});
   });
 }
 
-void link_prober::follow(const std::string& key, const std::string& node, const ip_address& rloc) {
-  const bool is_edge = !node.empty() && node != settings_.node && !rloc.is_unspecified();
-  const auto known = edge_of_row_.find(key);
-  if (!is_edge && known == edge_of_row_.end())
-    return;
-  const auto former = known != edge_of_row_.end() ? known->second : node;
-  const auto before = std::pair{rloc_of(former), rloc_of(node)};
-  if (known != edge_of_row_.end()) {
-    edge_of_row_.erase(known);
-    if (auto& rows = places_.at(former); rows.erase(key) > 0 && rows.empty())
-      places_.erase(former);
-  }
-  if (is_edge) {
-    edge_of_row_.emplace(key, node);
-    places_[node].emplace(key, rloc);
-  }
-  // Each host that roams has a row: hardly any of them is news of an edge.
-  if (before != std::pair{rloc_of(former), rloc_of(node)})
-    refresh_links();
+void link_prober::follow(const std::string& key, std::optional<link_targets::mention> now) {
+  // Behind what is in the mailbox already: a snapshot's many rows make one refresh.
+  if (targets_.follow(key, std::move(now)) && !std::exchange(are_links_stale_, true))
+    send(this, caf::update_atom::value);
 }
 
-std::optional<ip_address> link_prober::rloc_of(const std::string& node) const {
-  const auto rows = places_.find(node);
-  return rows == places_.end() ? std::nullopt : std::optional{rows->second.rbegin()->second};
+std::map<std::string, link_prober::link> link_prober::wanted_links() {
+  const auto has_several_ways = [this](const std::string& node) { return ways_to(node, {}).size() > 1; };
+  std::map<std::string, link> out;
+  auto ways = gateways_.size();
+  for (const auto& each : targets_.wanted(has_several_ways)) {
+    link made{.rloc = each.rloc, .ways = ways_to(each.node, each.rloc), .is_published = each.is_published};
+    if ((ways += made.ways.size()) > max_links) {
+      note_error("more than " + std::to_string(max_links - gateways_.size()) +
+                 " ways to edges: the others are not measured");
+      break;
+    }
+    out.emplace(each.node, std::move(made));
+  }
+  return out;
 }
 
 void link_prober::refresh_links() {
-  std::map<std::string, ip_address> wanted;
-  for (const auto& [node, rows] : places_)
-    wanted.emplace(node, rows.rbegin()->second);
+  are_links_stale_ = false;
+  auto wanted = wanted_links();
   bool had_detour = false;
-  std::erase_if(links_, [&](const auto& entry) {
-    const auto still = wanted.find(entry.first);
-    const bool is_over = still == wanted.end() || still->second != entry.second.rloc;
-    if (is_over && entry.second.published)
-      store_.execute({store::erase_op{store::table::links, model::keys::link(settings_.node, entry.first), {}}},
-                     [](const auto&) {});
-    had_detour |= is_over && entry.second.used != 0;
-    return is_over;
-  });
+  std::set<std::size_t> taken;
+  for (auto known = links_.begin(); known != links_.end();) {
+    auto& [node, to] = *known;
+    const auto still = wanted.find(node);
+    const bool is_over = still == wanted.end() || still->second.rloc != to.rloc;
+    to.is_published = !is_over && still->second.is_published;
+    if (!to.is_published || has_instances_ != targets_.has_instances())
+      to.published.reset();
+    if (is_over) {
+      had_detour |= to.used != 0;
+      known = links_.erase(known);
+      continue;
+    }
+    for (const auto& way : to.ways)
+      taken.insert(way.slot);
+    wanted.erase(still);
+    ++known;
+  }
+  has_instances_ = targets_.has_instances();
   if (had_detour)
     tell_detours(); // or the edge is still sent to that way when it comes back
-  std::set<std::uint16_t> taken;
-  for (const auto& [node, link] : links_)
-    for (const auto& way : link.ways)
-      taken.insert(way.slot);
-  auto slot = static_cast<std::uint16_t>(first_link_slot);
-  for (const auto& [node, rloc] : wanted) {
-    if (links_.contains(node))
-      continue;
-    link made{rloc, ways_to(node, rloc)};
-    for (auto& way : made.ways) {
+  auto slot = first_link_slot;
+  for (auto& [node, to] : wanted)
+    for (auto& way : to.ways) {
       while (taken.contains(slot))
         ++slot;
-      if (slot >= dataplane::max_checks - gateways_.size())
-        return note_error("more than " + std::to_string(max_links - gateways_.size()) +
-                          " ways to edges: the others are not measured");
-      give_slot(way, slot);
-      taken.insert(slot);
+      give_slot(way, slot++);
     }
-    links_.emplace(node, std::move(made));
-  }
+  links_.merge(wanted);
 }
 
 std::vector<link_prober::way> link_prober::ways_to(const std::string& node, const ip_address& rloc) const {
@@ -153,6 +151,35 @@ void link_prober::give_slot(way& to, std::size_t slot) const {
   to.sent = to.before = seen.sent.value();
   to.next = static_cast<std::uint32_t>(to.before) + 1;
   to.answers = seen.answers.value();
+}
+
+void link_prober::begin_pings() {
+  const bool is_behind = !unpinged_.empty(); // this actor has hardly run, and the next turn is due already
+  for (const auto& node : std::exchange(unpinged_, {}))
+    ping(node);
+  for (const bool is_first : {true, false})
+    for (const auto& [node, to] : links_)
+      if (to.is_published == is_first)
+        unpinged_.push_back(node);
+  if (!is_behind)
+    ping_some();
+}
+
+/// `max_links` of them take half a period.
+void link_prober::ping_some() {
+  for (std::size_t sent = 0; sent < pings_at_once && !unpinged_.empty(); unpinged_.pop_front())
+    sent += ping(unpinged_.front());
+  if (!unpinged_.empty())
+    delayed_send(this, std::chrono::microseconds{settings_.period} / 2 / (max_links / pings_at_once),
+                 runtime::sweep_atom_v);
+}
+
+std::size_t link_prober::ping(const std::string& node) {
+  const auto known = links_.find(node);
+  if (known == links_.end())
+    return 0;
+  ping(known->second.ways);
+  return known->second.ways.size();
 }
 
 void link_prober::ping(std::vector<way>& ways) {
@@ -207,7 +234,7 @@ bool link_prober::choose(const std::string& node, link& to) {
     return true;
   spdlog::info("edge {} is sent to at {} now", node, to_string(best->to));
   to.used = chosen;
-  tell_detours();
+  are_detours_new_ = true;
   return true;
 }
 
@@ -225,11 +252,12 @@ void link_prober::look() {
   if (is_cut_off())
     believed_from_ = looks_ + looks_to_know();
   std::set<std::string> silent;
-  for (auto& [node, to] : links_) {
+  for (auto& [node, to] : links_)
     if (!choose(node, to))
       silent.insert(node);
-    ping(to.ways);
-  }
+  if (std::exchange(are_detours_new_, false))
+    tell_detours();
+  begin_pings();
   if (links_.size() == 1)
     ping(gateways_);
   if (looks_ < believed_from_) // good news is true at any time
@@ -285,21 +313,65 @@ void link_prober::measure(const std::string& node, way& to) {
     return;
   }
   to.measured->loss += (loss - to.measured->loss) * newest;
+  if (to.measured->loss < traces_of_loss)
+    to.measured->loss = 0;
   if (answered > 0)
     to.measured->delay_us += (delay_us - to.measured->delay_us) * newest;
 }
 
 void link_prober::publish() {
+  if (writing_ > 0) // one that is tried again would overtake what follows it
+    return;
+  erase_outdated_rows();
+  std::multimap<double, const std::string*, std::greater<>> changes;
   for (auto& [node, to] : links_) {
     const auto& measured = to.ways[to.used].measured;
-    if (!measured || (to.published && !differs(*measured, *to.published)))
+    if (!measured || !to.is_published)
       continue;
-    to.published = measured;
-    store_.put(store::table::links, model::keys::link(settings_.node, node), model::encode(*measured), settings_.lease,
-               [this, node = node](const expected<store::op_result, store::store_error>& done) {
+    if (!to.published)
+      publish(node, to);
+    else if (differs(*measured, *to.published))
+      changes.emplace(std::abs(price_us(*measured) - price_us(*to.published)), &node);
+  }
+  auto next = changes.begin();
+  for (auto left = settings_.most_changes; left > 0 && next != changes.end(); --left, ++next)
+    publish(*next->second, links_.at(*next->second));
+}
+
+std::vector<std::string> link_prober::keys_of(const std::string& node) const {
+  std::vector out{model::keys::link(settings_.node, node)};
+  if (has_instances_)
+    out.push_back(model::keys::shared_link(settings_.node, node));
+  return out;
+}
+
+void link_prober::publish(const std::string& node, link& to) {
+  to.published = to.ways[to.used].measured;
+  for (const auto& key : keys_of(node)) {
+    rows_.insert(key);
+    ++writing_;
+    store_.put(store::table::links, key, model::encode(to.published.value()), settings_.lease,
+               [this, node](const expected<store::op_result, store::store_error>& done) {
+                 --writing_;
                  if (const auto known = links_.find(node); known != links_.end() && !(done && done->ok()))
                    known->second.published.reset(); // the next period tries again
                });
+  }
+}
+
+void link_prober::erase_outdated_rows() {
+  auto outdated = rows_;
+  for (const auto& [node, to] : links_)
+    if (to.is_published)
+      for (const auto& key : keys_of(node))
+        outdated.erase(key);
+  for (const auto& key : outdated) {
+    ++writing_;
+    store_.execute({store::erase_op{store::table::links, key, {}}}, [this, key](const auto& done) {
+      --writing_;
+      if (done)
+        rows_.erase(key);
+    });
   }
 }
 

@@ -1,7 +1,7 @@
 #pragma once
 // Measures the ways from this edge to those it may send to, and says which of them answer (table `links`).
 //
-// Several times a second the switch pings each other edge that has instances or EIDs, from data plane to data plane.
+// Several times a second the switch pings other edges (link_targets.hpp says which), from data plane to data plane.
 // One that misses `failures` pings in a row does not answer: the edge's path keeper and service modules hear of it at
 // once, long before its lease ends, and again every second. Delay and loss are smoothed as TCP smooths its round trip
 // (RFC 6298), published when they changed by what a policy would notice, under the edge's lease; the latency policies
@@ -13,8 +13,10 @@
 //
 // When nobody answers, it is this edge that is cut off, and no news about the others; nor is it for `failures` pings
 // afterwards, as they don't come back all at once. With only one other edge, the underlay's routers are asked as well.
-// Bounds: `max_links` ways, by name of the edge. State: rebuilt from watches after a restart.
+// Bounds: `max_links` ways, the most important ones; `most_changes` of published rows a period, the greatest ones.
+// State: rebuilt from watches after a restart.
 
+#include "actors/edge/link_targets.hpp"
 #include "actors/edge/messages.hpp"
 #include "actors/store/actor_store.hpp"
 #include "dataplane/switch/counters.hpp"
@@ -22,6 +24,7 @@
 #include "runtime/observed.hpp"
 
 #include <chrono>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -41,6 +44,8 @@ struct link_prober_settings {
   /// A way may be longer than a period: what is under way is not lost.
   std::uint32_t failures = 3;
   std::chrono::milliseconds publish_period{1000};
+  /// Each goes to every edge that weighs links.
+  std::size_t most_changes = 4;
   std::chrono::milliseconds settle{3000};
   /// This edge's ports into the underlay, the preferred one first; `no_port`: whichever leads there.
   std::vector<dataplane::port_id> underlays{dataplane::no_port};
@@ -79,16 +84,23 @@ private:
     /// The preferred one first.
     std::vector<way> ways;
     std::size_t used = 0;
+    bool is_published = false;
+    /// None also when it has to be written again.
     std::optional<model::link_state> published{};
   };
 
   void watch_global_state();
-  void follow(const std::string& key, const std::string& node, const ip_address& rloc);
-  [[nodiscard]] std::optional<ip_address> rloc_of(const std::string& node) const;
+  void follow(const std::string& key, std::optional<link_targets::mention> now);
   void refresh_links();
+  /// As far as there are slots for them.
+  [[nodiscard]] std::map<std::string, link> wanted_links();
   void look();
   [[nodiscard]] std::vector<way> ways_to(const std::string& node, const ip_address& rloc) const;
   void give_slot(way& to, std::size_t slot) const;
+  void begin_pings();
+  void ping_some();
+  /// @return how many.
+  std::size_t ping(const std::string& node);
   void ping(std::vector<way>& ways);
   /// Pings in a row without an answer, up to the latest.
   [[nodiscard]] std::uint64_t missed(const way& way) const;
@@ -98,6 +110,9 @@ private:
   void tell_detours();
   void measure(const std::string& node, way& to);
   void publish();
+  void publish(const std::string& node, link& to);
+  [[nodiscard]] std::vector<std::string> keys_of(const std::string& node) const;
+  void erase_outdated_rows();
   void note_silent(std::set<std::string> silent);
   void tell_silent();
   /// Before so many a way that is down is not seen to be.
@@ -107,10 +122,14 @@ private:
   const dataplane::counters& counters_;
   const std::shared_ptr<runtime::directory> directory_;
   actor_store store_;
-  /// Where each edge is, by key of the rows that say so: the last of them counts. And of whom each such row speaks.
-  std::map<std::string, std::map<std::string, ip_address>> places_;
-  std::map<std::string, std::string> edge_of_row_;
+  link_targets targets_{settings_.node};
+  bool are_links_stale_ = false, has_instances_ = false, are_detours_new_ = false;
   std::map<std::string, link> links_;
+  /// Those of this period that are still to come, the published ones first.
+  std::deque<std::string> unpinged_;
+  /// Keys that it may have written; and operations that the store has not answered.
+  std::set<std::string> rows_;
+  std::size_t writing_ = 0;
   std::vector<way> gateways_;
   std::set<std::string> silent_;
   /// Those with links to look at, and the first that counts since this edge was cut off.

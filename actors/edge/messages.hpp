@@ -52,6 +52,8 @@ namespace edge_names {
 /// Switch agent → service module: first packets of flows, held by the switch until the module answers.
 struct packet_in_batch {
   std::vector<dataplane::packet_in> items;
+  /// Of each, the edge of its destination or an empty name. None for a policy that does not weigh links.
+  std::vector<std::string> egresses{};
 };
 
 /// Switch agent → service module: flows it owned have ended.
@@ -155,6 +157,8 @@ struct mapping_erased {
 /// Switch agent → service module: what would be decided for `packet` if it came now; answered with foretold_decision.
 struct foretell_decision {
   dataplane::packet_in packet;
+  /// As of packet_in_batch.
+  std::string egress{};
 };
 struct foretold_decision {
   std::vector<trace_entry> entries;

@@ -53,7 +53,7 @@ caf::behavior service_module::make_behavior() {
       [this](const lease_regained&) { publish_again(); },
       [this](const edges_unreachable& news) { chooser_.unreachable(news.edges); },
       [this](runtime::tick_atom) { publish_waiting(); },
-      [this](const foretell_decision& question) { return foretell(question.packet); },
+      [this](const foretell_decision& question) { return foretell(question); },
   }
       .or_else(store_.handler())
       .or_else(eraser_.handler());
@@ -67,7 +67,8 @@ void service_module::watch_global_state() {
                        [this, vnf_class](const watch_event& event) { follow_digest(vnf_class, event); });
   }
   if (policy::weighs_links(settings_.service.policy.kind))
-    (void)store_.watch(store::table::links, "", [this](const watch_event& event) { follow_link(event); });
+    for (const auto& prefix : {model::keys::link(settings_.edge, ""), std::string{model::keys::all_shared_links}})
+      (void)store_.watch(store::table::links, prefix, [this](const watch_event& event) { follow_link(event); });
   // A path's row has its service's name as it is spelled.
   (void)store_.watch_containing(store::table::paths, settings_.service.name, [this](const watch_event& event) {
     if (event.what == watch_event::kind::live && !std::exchange(paths_live_, true)) {
@@ -155,13 +156,16 @@ void service_module::follow_class(const watch_event& event) {
 }
 
 void service_module::follow_link(const watch_event& event) {
+  if (event.entry.key.starts_with(model::keys::shared_link(settings_.edge, "")))
+    return; // a copy, which goes with this edge's last instance
   if (event.what == watch_event::kind::put) {
     if (const auto link = model::decode<model::link_state>(event.entry.value))
       chooser_.update(*link);
     else
       note_error("a malformed link under " + event.entry.key);
   } else if (event.what == watch_event::kind::erase) {
-    const auto& key = event.entry.key;
+    const auto& copies = model::keys::all_shared_links;
+    const auto key = event.entry.key.substr(event.entry.key.starts_with(copies) ? copies.size() : 0);
     if (const auto slash = key.find('/'); slash != std::string::npos)
       chooser_.erase_link(key.substr(0, slash), key.substr(slash + 1));
   }
@@ -173,6 +177,7 @@ void service_module::decide(const packet_in_batch& batch) {
   proposals.reserve(batch.items.size());
   std::vector<std::vector<std::string>> new_chains;
   const auto now = clock().now().time_since_epoch();
+  const std::string nowhere;
   chooser_.count_paths(paths_.size());
   hashes_.clear();
   for (const auto& packet : batch.items)
@@ -189,7 +194,8 @@ void service_module::decide(const packet_in_batch& batch) {
       continue;
     }
     chain_chooser::explanation why;
-    auto chain = chooser_.choose(packet.tenant, packet.tuple, now, packet.trace != 0 ? &why : nullptr);
+    auto chain = chooser_.choose(packet.tenant, packet.tuple, now, packet.trace != 0 ? &why : nullptr,
+                                 batch.egresses.empty() ? nowhere : batch.egresses[i]);
     if (!chain) {
       ++tally_.no_candidate;
       if (packet.trace != 0)

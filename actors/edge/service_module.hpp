@@ -131,7 +131,7 @@ private:
                         const store::batch_reply& results, std::chrono::nanoseconds took);
   [[nodiscard]] model::flow_record record_of(const remembered_flow& flow) const;
   void adopt(const proposed_flow& flow, const store::op_result& result, program_flows& answers);
-  [[nodiscard]] caf::result<foretold_decision> foretell(const dataplane::packet_in& packet);
+  [[nodiscard]] caf::result<foretold_decision> foretell(const foretell_decision& question);
   /// The service's fallback for a flow that can't be decided.
   [[nodiscard]] dataplane::refuse refusal(const dataplane::packet_in& packet, dataplane::drop_reason reason);
   [[nodiscard]] dataplane::install_flow installation(const connection_key& of, model::path_id path, bool is_owner,

@@ -98,7 +98,8 @@ std::optional<model::service_path> service_module::path_of(model::path_id id) co
   return model::service_path{id, settings_.service.name, *chain, settings_.service.tenant};
 }
 
-caf::result<foretold_decision> service_module::foretell(const dataplane::packet_in& packet) {
+caf::result<foretold_decision> service_module::foretell(const foretell_decision& question) {
+  const auto& packet = question.packet;
   foretold_decision decision;
   const auto foretold = [](trace_entry made) {
     made.at_ns = 0;
@@ -114,7 +115,7 @@ caf::result<foretold_decision> service_module::foretell(const dataplane::packet_
     // On a copy: neither the count of choices nor the next draw is touched.
     auto chooser = chooser_;
     chain_chooser::explanation why;
-    auto chain = chooser.choose(packet.tenant, packet.tuple, clock().now().time_since_epoch(), &why);
+    auto chain = chooser.choose(packet.tenant, packet.tuple, clock().now().time_since_epoch(), &why, question.egress);
     if (!chain) {
       decision.entries.push_back(foretold(entry(packet.trace, "no_candidate", {{"class", chain.error().vnf_class}})));
       return decision;

@@ -27,7 +27,7 @@ constexpr std::size_t events_per_poll = 256;
 constexpr std::chrono::milliseconds busy_pause{1};
 
 /// Of several lcores the counters are added up when somebody asks: so often for the edge's actors that hold them. Not
-/// with each check, as that reads 300 KB of each lcore.
+/// with each check, as that reads 500 KB of each lcore.
 constexpr std::chrono::milliseconds counting_period{100};
 
 /// Such commands are as many as packets or checks are; the others as many as changes of the global state.
@@ -244,6 +244,11 @@ void switch_agent::handle(std::span<const event> events) {
   // In the order of a flow's life: the next packet of one that has ended is often among the same events.
   hand_over(listed);
   hand_over(ended);
+  for (auto& [cookie, batch] : to_decide)
+    if (const auto* binding = binding_of(cookie);
+        binding != nullptr && policy::weighs_links(binding->service.policy.kind))
+      for (const auto& packet : batch.items)
+        batch.egresses.push_back(egress_of(packet));
   hand_over(to_decide);
   eraser_.flush();
   look_up_flows(std::move(to_look_up));

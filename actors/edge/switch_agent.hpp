@@ -158,6 +158,8 @@ private:
   void refresh();
   void refresh_routes();
   void trust_edges();
+  /// The edge of its destination; empty when there is none.
+  [[nodiscard]] std::string egress_of(const dataplane::packet_in& packet) const;
   caf::result<void> open(const open_instance& instance);
   void close(const close_instance& instance);
   void submit(dataplane::command order);

@@ -29,6 +29,11 @@ void switch_agent::refresh_routes() {
   }
 }
 
+std::string switch_agent::egress_of(const packet_in& packet) const {
+  const auto* route = routes_ ? routes_->lookup(packet.tenant, packet.tuple.destination) : nullptr;
+  return route != nullptr ? eids_.edge_of(*route) : std::string{};
+}
+
 void switch_agent::trust_edges() {
   std::set<ip_address> rlocs{settings_.trusted_rlocs.begin(), settings_.trusted_rlocs.end()};
   for (const auto& [name, instance] : instances_)

@@ -294,7 +294,7 @@ void switch_agent::foretell_decision_of(const std::shared_ptr<foretelling>& abou
                           : directory_->find(edge_names::service_module(settings_.node, binding->service.name));
   if (!module)
     return verdict(*about, "dropped", settings_.node, "hold_timeout: the service's module is not running");
-  request(module, foretelling_patience, foretell_decision{about->packet})
+  request(module, foretelling_patience, foretell_decision{about->packet, egress_of(about->packet)})
       .then(
           [this, about](foretold_decision& decision) {
             for (auto& each : decision.entries)

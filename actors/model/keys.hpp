@@ -49,6 +49,13 @@ inline constexpr std::string_view all_vnf_classes = "class/";
   return std::string{from} + "/" + std::string{to};
 }
 
+/// Table `links`: what an edge with instances measures is there once more, under one prefix for all such edges. A
+/// policy needs these rows and its own edge's, and not what a thousand others measure.
+inline constexpr std::string_view all_shared_links = "@";
+[[nodiscard]] inline std::string shared_link(std::string_view from, std::string_view to) {
+  return std::string{all_shared_links} + link(from, to);
+}
+
 /// Table `mappings`: the tenant and the EID prefix as text.
 [[nodiscard]] inline std::string mapping(tenant_id tenant, const ip_prefix& eid) {
   return std::to_string(tenant) + "/" + to_string(eid);

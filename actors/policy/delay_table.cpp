@@ -20,6 +20,11 @@ edge_id delay_table::number(std::string_view edge) {
   return fresh;
 }
 
+edge_id delay_table::find(const std::string& edge) const {
+  const auto known = numbers_.find(edge);
+  return known != numbers_.end() ? known->second : unknown_edge;
+}
+
 std::string_view delay_table::name(edge_id edge) const noexcept {
   return edge < names_.size() ? std::string_view{names_[edge]} : std::string_view{};
 }

@@ -22,6 +22,8 @@ class delay_table {
 public:
   /// The number of an edge, given on first sight; `unknown_edge` for the empty name and beyond `max_edges`.
   edge_id number(std::string_view edge);
+  /// `unknown_edge` when it has none.
+  [[nodiscard]] edge_id find(const std::string& edge) const;
   [[nodiscard]] std::string_view name(edge_id edge) const noexcept;
 
   /// A measurement in microseconds, from one edge to another; a negative one takes it back.

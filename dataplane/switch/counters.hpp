@@ -62,7 +62,7 @@ struct path_counters {
   counter flows_here;
 };
 
-/// All counters of one switch. About 300 KB; construct it on the heap or as a member, never copy it.
+/// All counters of one switch. About 500 KB; construct it on the heap or as a member, never copy it.
 struct counters {
   std::array<port_counters, max_ports> ports;
   std::array<path_counters, max_path_accounts> paths;

@@ -210,8 +210,8 @@ struct probe {
   std::vector<std::byte> frame;
 };
 
-/// Checks whose outcomes are counted side by side.
-inline constexpr std::size_t max_checks = std::size_t{2} * max_ports;
+/// Checks whose outcomes are counted side by side: of each port, and of four ways to each of a thousand edges.
+inline constexpr std::size_t max_checks = std::size_t{max_ports} + 4096;
 
 /// Sends a packet of the edge's own that comes back if the way works (dataplane/wire/health_check.hpp):
 ///   `into` and `out_of` named: through the function between these arms, and by the same arms back;

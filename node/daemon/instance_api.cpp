@@ -122,7 +122,8 @@ public:
   api_answer links() const {
     ordered_json out{{"links", ordered_json::array()}};
     for (const auto rows = store_.read_tables({store::table::links}); const auto& entry : rows.front())
-      if (const auto link = model::decode<model::link_state>(entry.value))
+      if (const auto link = model::decode<model::link_state>(entry.value);
+          link && !entry.key.starts_with(model::keys::all_shared_links))
         out["links"].push_back(
             {{"from", link->from}, {"to", link->to}, {"delay_us", link->delay_us}, {"loss", link->loss}});
     return {200, out.dump()};

@@ -1,0 +1,75 @@
+#pragma once
+// Which other edges an edge pings, and of which it publishes what it measures.
+//
+// Not all: with each to each, 64 edges that had nothing to do kept two cores busy, and a thousand would have a million
+// rows. Chains lead through the edges that have instances, so all those are measured. Of the others only the
+// *landmarks* are, where most flows end: those with the shortest EID prefixes, the same for everybody. The rest is
+// pinged only where there is a choice of ways.
+//
+// Pure value. A row costs O(log rows), wanted() O(edges log edges).
+
+#include "base/net.hpp"
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace glocal::actors {
+
+class link_targets {
+public:
+  /// So many landmarks there are if there are edges for them; more only for default routes.
+  static constexpr std::size_t least_landmarks = 8, most_landmarks = 32;
+
+  /// What a row of table `instances` or `mappings` says of an edge.
+  struct mention {
+    std::string node;
+    ip_address rloc;
+    /// Of the EID prefix; none for an instance.
+    std::optional<std::uint8_t> length{};
+  };
+  struct target {
+    std::string node;
+    ip_address rloc;
+    bool is_published = false;
+  };
+
+  /// @param node this edge.
+  explicit link_targets(std::string node) : node_{std::move(node)} {}
+
+  /// @param now nothing when the row has gone. @return false when wanted() and has_instances() are as they were, as
+  /// after nearly every row of a host that roams.
+  [[nodiscard]] bool follow(const std::string& key, std::optional<mention> now);
+
+  /// The most important first: edges with instances, landmarks, others.
+  [[nodiscard]] std::vector<target> wanted(const std::function<bool(const std::string&)>& has_several_ways) const;
+  /// Of this edge.
+  [[nodiscard]] bool has_instances() const;
+
+private:
+  /// The length of a prefix, or this, which is less than all.
+  static constexpr int of_instance = -1;
+  struct edge {
+    /// By key of the rows that say where it is: the last of them counts.
+    std::map<std::string, ip_address> rlocs;
+    /// How many of them have each rank.
+    std::map<int, std::size_t> ranks;
+  };
+  struct row {
+    std::string node;
+    int rank = 0;
+  };
+
+  /// Its least rank, and where it is.
+  [[nodiscard]] std::optional<std::pair<int, ip_address>> standing_of(const std::string& node) const;
+
+  const std::string node_;
+  std::map<std::string, edge> edges_;
+  std::map<std::string, row> rows_;
+};
+
+} // namespace glocal::actors
