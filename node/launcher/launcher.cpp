@@ -267,7 +267,8 @@ private:
   result start_nodes() {
     std::vector<std::size_t> order(config_.nodes.size());
     std::iota(order.begin(), order.end(), 0);
-    std::ranges::stable_partition(order, [this](std::size_t i) { return config_.nodes[i].has(role::store); });
+    std::stable_partition(order.begin(), order.end(),
+                          [this](std::size_t i) { return config_.nodes[i].has(role::store); });
     lines_ = std::vector<life_line>(order.size());
     for (const auto i : order) {
       const auto& node = config_.nodes[i];
