@@ -1,5 +1,5 @@
 #pragma once
-// Measures the ways from this edge to those it may send to, and says which of them answer (table `links`).
+// Measures the ways from this edge to those that chains need, and says which of them answer (table `links`).
 //
 // Several times a second the switch pings other edges (link_targets.hpp says which), from data plane to data plane.
 // One that misses `failures` pings in a row does not answer: the edge's path keeper and service modules hear of it at

@@ -1,5 +1,5 @@
-"""A provider has many points of presence. Each decides for its subscribers, by what it and the datacentres measure, and hears nothing of what the others do;
-all go past a datacentre that has died, and on when a store node has."""
+"""A provider has many points of presence. Each decides for its subscribers, by what it and the datacentres measure, and not by what the others do;
+all go past a datacentre that stands still, and on when a store node has died."""
 
 import argparse
 import concurrent.futures
