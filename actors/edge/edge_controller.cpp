@@ -252,11 +252,16 @@ void edge_controller::watch_paths() {
     const auto path =
         event.what == watch_event::kind::put ? model::decode<model::service_path>(event.entry.value) : std::nullopt;
     const bool is_first = path && !paths_.contains(path->service);
-    for (auto& [service, its] : paths_)
-      its.erase(*id);
-    if (path)
+    const auto former = service_of_.extract(*id);
+    if (former)
+      paths_.at(former.mapped()).erase(*id);
+    if (path) {
       paths_[path->service].emplace(*id, path->tenant);
-    const bool was_last = std::erase_if(paths_, [](const auto& each) { return each.second.empty(); }) > 0;
+      service_of_.emplace(*id, path->service);
+    }
+    const bool was_last = former && paths_.at(former.mapped()).empty();
+    if (was_last)
+      paths_.erase(former.mapped());
     if ((is_first || was_last) && catalogue_live_)
       mark_stale();
   });

@@ -106,6 +106,7 @@ private:
   std::set<std::string> rewriting_;
   /// By service, of those that have any: its paths and their tenants.
   std::map<std::string, std::map<model::path_id, model::tenant_id>> paths_;
+  std::map<model::path_id, std::string> service_of_;
   /// Services with a module, by name.
   std::map<std::string, service_binding> bound_;
   bool is_stale_ = false;

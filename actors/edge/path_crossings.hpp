@@ -1,10 +1,11 @@
 #pragma once
-// How many paths cross each instance, and how many an instance that rewrites is to have: it has a VLAN for each.
-// Threading: none. Cost: O(length of the path).
+// Which paths cross each instance, and how many an instance that rewrites is to have: it has a VLAN for each.
+// Threading: none. Cost: O(length of the path * log paths).
 
 #include "actors/model/model.hpp"
 #include "dataplane/switch/path_program.hpp"
 
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -24,25 +25,27 @@ public:
   void put(model::path_id id, const std::vector<std::string>& instances) {
     erase(id);
     for (const auto& name : instances)
-      ++counts_[name];
+      across_[name].insert(id);
     paths_.emplace(id, instances);
   }
 
   void erase(model::path_id id) {
     if (const auto gone = paths_.extract(id))
       for (const auto& name : gone.mapped())
-        if (--counts_[name] == 0)
-          counts_.erase(name);
+        if (across_[name].erase(id); across_[name].empty())
+          across_.erase(name);
   }
 
-  [[nodiscard]] std::size_t of(const std::string& instance) const {
-    const auto known = counts_.find(instance);
-    return known == counts_.end() ? 0 : known->second;
+  /// Also of model::bypassed. Valid until the next change.
+  [[nodiscard]] const std::set<model::path_id>& of(const std::string& instance) const {
+    static const std::set<model::path_id> none;
+    const auto known = across_.find(instance);
+    return known == across_.end() ? none : known->second;
   }
 
 private:
   std::unordered_map<model::path_id, std::vector<std::string>> paths_;
-  std::unordered_map<std::string, std::size_t> counts_;
+  std::unordered_map<std::string, std::set<model::path_id>> across_;
 };
 
 } // namespace glocal::actors

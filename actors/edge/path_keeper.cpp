@@ -30,7 +30,7 @@ constexpr std::chrono::milliseconds agent_timeout{1000};
 /// A monitor has spoken by then, or a MANO has had the instance made again, as a rule.
 constexpr std::chrono::seconds missing_after{1};
 /// As often as digests change.
-constexpr std::chrono::seconds scaling_period{1};
+constexpr std::chrono::seconds sweep_period{1};
 /// Rates of shorter ones say little.
 constexpr std::chrono::milliseconds least_span{800};
 
@@ -48,6 +48,7 @@ path_keeper::path_keeper(caf::actor_config& config, path_keeper_settings setting
 
 caf::behavior path_keeper::make_behavior() {
   watch_global_state();
+  delayed_send(this, sweep_period, runtime::sweep_atom_v);
   const auto monitors = edge_names::vnf_monitor(settings_.node, "");
   for (const auto& [name, actor] : directory_->entries())
     if (name.starts_with(monitors))
@@ -71,7 +72,7 @@ caf::behavior path_keeper::make_behavior() {
           apply(steering_.repairs(), repaired_);
       },
       [this](which_instances) { look_for_missing(); },
-      [this](runtime::sweep_atom) { ask_for_instances(); },
+      [this](runtime::sweep_atom) { sweep(); },
   }
       .or_else(store_.handler());
 }
@@ -95,7 +96,7 @@ void path_keeper::follow_catalogue(const watch_event& event) {
     return;
   const auto& key = event.entry.key;
   if (key.starts_with(model::keys::all_services))
-    steering_.update(key.substr(model::keys::all_services.size()), value_of<model::service>(event));
+    follow_service(key.substr(model::keys::all_services.size()), value_of<model::service>(event));
   else if (key.starts_with(model::keys::all_vnf_classes))
     follow_class(key.substr(model::keys::all_vnf_classes.size()), value_of<model::vnf_class>(event));
   else if (key.starts_with(model::keys::all_wanted)) {
@@ -105,17 +106,26 @@ void path_keeper::follow_catalogue(const watch_event& event) {
     requests_.asked(key.substr(model::keys::all_wanted.size()), instances,
                     event.what == watch_event::kind::put ? event.entry.version : 0);
   }
-  for (const auto& vnf_class : steering_.classes())
-    if (watched_classes_.insert(vnf_class).second)
-      (void)store_.watch(store::table::digests, model::keys::digest(vnf_class),
-                         [this, vnf_class](const watch_event& news) { follow_digest(vnf_class, news); });
+}
+
+void path_keeper::follow_service(const std::string& name, std::optional<model::service> service) {
+  if (service)
+    for (const auto& vnf_class : service->chain)
+      watch_digest(vnf_class);
+  steering_.update(name, std::move(service));
+}
+
+/// For good: paths may still cross a class that is gone.
+void path_keeper::watch_digest(const std::string& vnf_class) {
+  if (watched_classes_.insert(vnf_class).second)
+    (void)store_.watch(store::table::digests, model::keys::digest(vnf_class),
+                       [this, vnf_class](const watch_event& news) { follow_digest(vnf_class, news); });
 }
 
 void path_keeper::follow_class(const std::string& name, std::optional<model::vnf_class> vnf_class) {
   requests_.update(name, vnf_class);
   steering_.update(name, std::move(vnf_class));
-  if (requests_.is_needed() && !std::exchange(asks_for_instances_, true))
-    delayed_send(this, scaling_period, runtime::sweep_atom_v);
+  watch_digest(name);
 }
 
 void path_keeper::follow_path(const watch_event& event) {
@@ -134,11 +144,9 @@ void path_keeper::follow_digest(const std::string& vnf_class, const watch_event&
     return;
   auto digest = value_of<model::class_digest>(event).value_or(model::class_digest{vnf_class, {}});
   digest.vnf_class = vnf_class;
-  steering_.update(digest);
+  if (steering_.update(digest))
+    mark_stale();
   requests_.update(digest);
-  if (!unreachable_.empty()) // paths come into use while their edge is away
-    stand_in();
-  apply(steering_.repairs(), repaired_);
   measure_paths();
   apply(steering_.balance(vnf_class, [this](model::path_id id) { return load_of(id); }), balanced_);
 }
@@ -146,6 +154,14 @@ void path_keeper::follow_digest(const std::string& vnf_class, const watch_event&
 void path_keeper::mark_stale() {
   if (!std::exchange(stale_, true))
     send(this, runtime::tick_atom_v);
+}
+
+/// Paths come into use while their edge is away, classes get other rules, and a repair may have met a change that was
+/// under way.
+void path_keeper::sweep() {
+  delayed_send(this, sweep_period, runtime::sweep_atom_v);
+  unreachable_.empty() ? mark_stale() : stand_in();
+  ask_for_instances();
 }
 
 void path_keeper::stand_in() {
@@ -186,9 +202,6 @@ void path_keeper::look_for_missing() {
 
 /// Whoever is first: the others come to the same number, and lose.
 void path_keeper::ask_for_instances() {
-  asks_for_instances_ = requests_.is_needed();
-  if (asks_for_instances_)
-    delayed_send(this, scaling_period, runtime::sweep_atom_v);
   for (const auto& [vnf_class, instances, version] : requests_.due(clock().now(), settings_.scaling)) {
     spdlog::info("class {} should have {} instances", vnf_class, instances);
     store_.compare_and_set(store::table::catalogue, model::keys::wanted(vnf_class), std::to_string(instances), version,

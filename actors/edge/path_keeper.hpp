@@ -47,10 +47,13 @@ private:
   void watch_global_state();
   void follow_path(const store::watch_event& event);
   void follow_catalogue(const store::watch_event& event);
+  void follow_service(const std::string& name, std::optional<model::service> service);
   void follow_class(const std::string& name, std::optional<model::vnf_class> vnf_class);
+  void watch_digest(const std::string& vnf_class);
   void follow_digest(const std::string& vnf_class, const store::watch_event& event);
-  /// Looks at all paths behind what is in the mailbox already: a snapshot's many events are one look.
+  /// Looks for repairs behind what is in the mailbox already: a snapshot's many events are one look.
   void mark_stale();
+  void sweep();
   /// Repairs the paths this edge uses in the place of edges that do not answer.
   void stand_in();
   /// An instance that is not there, as after a reboot, has no monitor to say that it is down.
@@ -68,7 +71,6 @@ private:
   actor_store store_;
   path_steering steering_;
   scale_requests requests_;
-  bool asks_for_instances_ = false;
   std::set<std::string> watched_classes_;
   /// Paths whose change is on its way.
   std::set<model::path_id> changing_;

@@ -55,10 +55,13 @@ void path_steering::update(model::path_id id, std::optional<model::service_path>
   // What this edge changed itself is known before the watch tells of it, and of what was before.
   if (const auto known = paths_.find(id); known != paths_.end() && known->second.version > version)
     return;
-  if (path)
+  if (path) {
+    crossings_.put(id, path->instances);
     paths_.insert_or_assign(id, known_path{std::move(*path), version});
-  else if (paths_.erase(id) > 0)
+  } else if (paths_.erase(id) > 0) {
+    crossings_.erase(id);
     stood_in_.erase(id);
+  }
 }
 
 void path_steering::update(const std::string& name, std::optional<model::vnf_instance> instance) {
@@ -77,10 +80,13 @@ void path_steering::update(const std::string& name, std::optional<model::service
   follow(services_, name, std::move(service));
 }
 
-void path_steering::update(const model::class_digest& digest) {
-  candidates_.insert_or_assign(digest.vnf_class, digest.candidates);
+bool path_steering::update(const model::class_digest& digest) {
+  const auto before = std::exchange(candidates_[digest.vnf_class], digest.candidates);
   for (const auto& candidate : digest.candidates)
     moved_.erase(candidate.instance);
+  return !std::is_permutation(
+      before.begin(), before.end(), digest.candidates.begin(), digest.candidates.end(),
+      [](const auto& one, const auto& other) { return one.instance == other.instance && one.node == other.node; });
 }
 
 void path_steering::turned(const model::vnf_instance& instance, bool healthy) {
@@ -147,17 +153,20 @@ const std::string* path_steering::class_at(const model::service_path& path, std:
   return &chain[position];
 }
 
-std::vector<path_steering::change> path_steering::repairs(std::optional<model::path_id> only) {
+/// Not by a look at all paths: there are tens of thousands, and an edge asks whenever an instance changes anywhere.
+std::vector<path_steering::change> path_steering::repairs() {
+  auto suspects = crossings_.of(std::string{model::bypassed});
+  for (const auto& [name, mine] : here_)
+    if (const auto& across = crossings_.of(name); !across.empty() && is_lost(name, *across.begin()))
+      suspects.insert(across.begin(), across.end());
+  if (!unreachable_.empty())
+    for (const auto& [name, instance] : instances_)
+      if (unreachable_.contains(instance.node))
+        suspects.insert(crossings_.of(name).begin(), crossings_.of(name).end());
   std::vector<change> out;
-  const auto look = [&](const known_path& known) {
-    if (auto wanted = repaired(known))
+  for (const auto id : suspects)
+    if (auto wanted = repaired(paths_.at(id)))
       out.push_back(std::move(*wanted));
-  };
-  if (!only)
-    for (const auto& [id, known] : paths_)
-      look(known);
-  else if (const auto known = paths_.find(*only); known != paths_.end())
-    look(known->second);
   return out;
 }
 
@@ -167,7 +176,7 @@ bool path_steering::is_amiss(const model::service_path& path) const {
 }
 
 std::optional<path_steering::change> path_steering::repaired(const known_path& known) {
-  if (!is_amiss(known.path)) // nearly all, of tens of thousands
+  if (!is_amiss(known.path))
     return std::nullopt;
   auto path = known.path;
   bool stands_in = false;
@@ -256,10 +265,9 @@ std::vector<path_steering::change> path_steering::balance(const std::string& vnf
 
     std::vector<std::pair<double, const known_path*>> mine;
     double on_mine = 0;
-    for (const auto& [id, known] : paths_)
-      if (const auto& on = known.path.instances; std::find(on.begin(), on.end(), name) != on.end())
-        if (const auto load = load_on(id); load > 0)
-          on_mine += mine.emplace_back(load, &known).first;
+    for (const auto id : crossings_.of(name))
+      if (const auto load = load_on(id); load > 0)
+        on_mine += mine.emplace_back(load, &paths_.at(id)).first;
     // A digest tells of seconds ago. When the packets have ended since, shares of them would be of nothing, and any
     // number of idle paths be moved.
     if (on_mine * outdated < loads[hot_one] / weight[hot_one])
@@ -304,15 +312,6 @@ std::vector<model::vnf_instance> path_steering::unheard_of(const std::string& no
   for (const auto& [name, instance] : instances_)
     if (instance.node == node && !here_.contains(name))
       out.push_back(instance);
-  return out;
-}
-
-std::set<std::string> path_steering::classes() const {
-  std::set<std::string> out;
-  for (const auto& [name, service] : services_)
-    out.insert(service.chain.begin(), service.chain.end());
-  for (const auto& [name, vnf_class] : classes_)
-    out.insert(name);
   return out;
 }
 

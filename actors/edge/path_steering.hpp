@@ -10,8 +10,10 @@
 // Hysteresis: only after `patient_digests` in a row, and not again until what was moved can be seen.
 //
 // A change names the version it is of: whoever changes a path first wins, the others adopt (DESIGN section 3).
-// Deterministic for a seed. Threading: none. Cost: O(paths) per question.
+// Deterministic for a seed. Threading: none. Cost of a question: O(instances here + the paths it is about); while
+// edges do not answer, also O(all instances).
 
+#include "actors/edge/path_crossings.hpp"
 #include "actors/model/model.hpp"
 #include "actors/policy/random_source.hpp"
 #include "store/types.hpp"
@@ -55,22 +57,21 @@ public:
   void update(const std::string& name, std::optional<model::vnf_instance> instance);
   void update(const std::string& name, std::optional<model::vnf_class> vnf_class);
   void update(const std::string& name, std::optional<model::service> service);
-  void update(const model::class_digest& digest);
+  /// True when it has other instances than before: only then can repairs() do more than before.
+  bool update(const model::class_digest& digest);
 
   // What this edge sees for itself.
   void turned(const model::vnf_instance& instance, bool healthy);
   /// Edges that do not answer, and the paths this edge has flows on: those are repaired although others monitor them.
   void unreachable(std::set<std::string> edges, std::set<model::path_id> used);
 
-  /// What has to change now for packets to get through. `only` one path, or all.
-  [[nodiscard]] std::vector<change> repairs(std::optional<model::path_id> only = std::nullopt);
+  /// What has to change now for packets to get through.
+  [[nodiscard]] std::vector<change> repairs();
   /// What this edge's instances of the class give away; asked after each of its digests.
   /// @param load_on what crosses this edge on a path, as load_of() has it; 0 when it is not known.
   [[nodiscard]] std::vector<change> balance(const std::string& vnf_class,
                                             const std::function<double(model::path_id)>& load_on);
 
-  /// Classes whose digests are needed: also those that no service has any more, as paths may still cross them.
-  [[nodiscard]] std::set<std::string> classes() const;
   /// The instances that should be at `node`, and of which it was not said how they have turned.
   [[nodiscard]] std::vector<model::vnf_instance> unheard_of(const std::string& node) const;
   [[nodiscard]] std::size_t paths() const noexcept { return paths_.size(); }
@@ -96,6 +97,7 @@ private:
 
   policy::random_source random_;
   std::map<model::path_id, known_path> paths_;
+  path_crossings crossings_;
   std::map<std::string, model::vnf_instance> instances_;
   std::map<std::string, model::vnf_class> classes_;
   std::map<std::string, model::service> services_;

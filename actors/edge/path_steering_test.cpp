@@ -38,11 +38,11 @@ struct world {
     out.node = name.ends_with("1") ? "here" : "there";
     return out;
   }
-  void digest(const std::string& vnf_class, const std::vector<std::pair<std::string, std::uint64_t>>& loads) {
+  bool digest(const std::string& vnf_class, const std::vector<std::pair<std::string, std::uint64_t>>& loads) {
     model::class_digest out{vnf_class, {}};
     for (const auto& [name, flows] : loads)
       out.candidates.push_back({name, instance(name).node, {}, flows, 0});
-    it.update(out);
+    return it.update(out);
   }
   void path(model::path_id id, instance_names chain, store::revision version = 1) {
     it.update(id, model::service_path{id, "web", std::move(chain)}, version);
@@ -70,6 +70,13 @@ TEST_CASE("paths that cross an instance that went down go through another one, a
   CHECK(changes[0].path == model::service_path{2, "web", {"fw-2", "opt-1"}});
   CHECK(changes[0].expected == 7);
   CHECK(w.it.repairs().empty());
+}
+
+TEST_CASE("a digest is a reason to look for repairs only when it has other instances") {
+  world w;
+  CHECK_FALSE(w.digest("fw", {{"fw-2", 3}, {"fw-1", 20}}));
+  CHECK(w.digest("fw", {{"fw-3", 3}, {"fw-1", 20}}));
+  CHECK(w.digest("fw", {{"fw-3", 3}}));
 }
 
 TEST_CASE("many paths of one instance are spread over the others") {
@@ -337,9 +344,5 @@ TEST_CASE("a path keeps its classes when its service gets others") {
     w.path(2, {std::string{model::bypassed}, "opt-2"});
     w.digest("opt", {{"opt-1", 10}});
     CHECK(w.it.repairs().empty());
-  }
-  SECTION("and a class that no service has is still looked after") {
-    w.it.update("web", std::optional<model::service>{});
-    CHECK(w.it.classes().contains("fw"));
   }
 }

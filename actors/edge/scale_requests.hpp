@@ -39,8 +39,6 @@ public:
     asked_.insert_or_assign(vnf_class, request{vnf_class, instances, version});
   }
 
-  /// Whether any class is scaled: only then `due` has to be asked.
-  [[nodiscard]] bool is_needed() const noexcept { return !scaled_.empty(); }
   /// What is to be asked for now. Call it once a second or so.
   [[nodiscard]] std::vector<request> due(scaler::time_point now, const scaling_pace& pace = {});
 

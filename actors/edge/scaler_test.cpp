@@ -59,14 +59,12 @@ TEST_CASE("edges that have an instance of a class ask for the same number, once"
   model::vnf_class optimiser;
   optimiser.name = "opt";
   scale_requests here{"here"}, there{"there"}, nowhere{"nowhere"};
-  CHECK_FALSE(here.is_needed());
   optimiser.capacity = 100;
   optimiser.scale = {1, 4, 50};
   auto now = scaler::time_point{} + 1h;
   for (auto* edge : {&here, &there, &nowhere}) {
     edge->update("opt", optimiser);
     edge->update(digest({{"here", 80}, {"there", 70}}));
-    CHECK(edge->is_needed());
     CHECK(edge->due(now).empty());
   }
   now += 2s;

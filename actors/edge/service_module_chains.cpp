@@ -74,7 +74,7 @@ std::size_t service_module::crowding_of(const std::vector<std::string>& chain) c
   for (const auto place : rewriting_) {
     if (!model::is_instance(chain[place]))
       continue;
-    auto paths = crossings_.of(chain[place]);
+    auto paths = crossings_.of(chain[place]).size();
     for (const auto& [awaited, flows] : awaiting_path_)
       paths += awaited[place] == chain[place] ? 1 : 0;
     for (const auto& grown : growing_)

@@ -344,8 +344,8 @@ void switch_agent::watch_global_state() {
       correct(outdated_.correction(event.entry, known->second));
     if (!has_changed)
       return;
-    instances_stale_ = all_paths_stale_ = true;
-    mark_stale();
+    instances_stale_ = true;
+    follow_instance(event.entry.key);
   });
   (void)store_.watch(store::table::mappings, "", [this](const watch_event& event) { follow_mapping(event); });
 }
@@ -365,9 +365,6 @@ void switch_agent::refresh() {
   limit_visitors();
   send_corrections();
   forget_lost_paths();
-  if (std::exchange(all_paths_stale_, false))
-    for (const auto& [id, path] : programmed_)
-      stale_paths_.insert(id);
   // A hop that can't be placed now keeps its former place: better than a hole.
   std::erase_if(stale_paths_, [this](model::path_id id) {
     if (!programmed_.contains(id))
@@ -408,8 +405,9 @@ caf::result<void> switch_agent::open(const open_instance& instance) {
   arms.out = instance.out.id;
   arms.generation = instance.generation;
   arms.rewrites = instance.rewrites;
-  all_paths_stale_ = true;
-  mark_stale();
+  for (const auto& [id, tag] : arms.tags) // they may have been led elsewhere since they got it
+    stale_paths_.insert(id);
+  follow_instance(instance.instance);
   return {};
 }
 
@@ -446,7 +444,7 @@ void switch_agent::remove_forgotten_ports() {
 
 void switch_agent::close(const close_instance& instance) {
   local_.erase(instance.instance);
-  all_paths_stale_ = true;
+  follow_instance(instance.instance);
   refresh(); // paths go round the ports before those go
   // Those that can't must not lead there any more: the next function, of whatever class, gets the same ports.
   for (auto& [id, path] : programmed_) {

@@ -18,6 +18,7 @@
 #include "actors/edge/messages.hpp"
 #include "actors/edge/outdated_rows.hpp"
 #include "actors/edge/path_accounts.hpp"
+#include "actors/edge/path_crossings.hpp"
 #include "actors/edge/path_tags.hpp"
 #include "actors/edge/rule_compiler.hpp"
 #include "actors/edge/talkers.hpp"
@@ -139,6 +140,7 @@ private:
   void forget_idle_paths();
   void try_uncounted_paths(std::vector<model::path_id> unused);
   void follow_path(model::path_id id);
+  void follow_instance(const std::string& name);
   [[nodiscard]] bool is_lost(model::path_id id) const;
   void forget_lost_paths();
   void look_for_idle_paths();
@@ -258,6 +260,8 @@ private:
     bool is_used = true;
   };
   std::unordered_map<model::path_id, programmed_path> programmed_;
+  /// Of those, as their rows are now.
+  path_crossings crossings_;
   /// Some of those that are marked as used: a new flow's look among all took a twentieth of the actors' time.
   std::array<std::optional<model::path_id>, 2048> used_lately_;
   /// Paths in the switch that is_lost() is true of, and since when.
@@ -271,7 +275,7 @@ private:
   std::map<std::pair<model::tenant_id, ip_address>, std::vector<dataplane::hold_id>> wanted_eids_;
   /// When the switch's counters were last added up.
   std::chrono::steady_clock::time_point counted_at_;
-  bool stale_ = false, instances_stale_ = false, all_paths_stale_ = false;
+  bool stale_ = false, instances_stale_ = false;
   /// Programmed ones that have changed.
   std::set<model::path_id> stale_paths_;
   std::deque<dataplane::command> waiting_;

@@ -109,8 +109,10 @@ void switch_agent::fetch_instances(model::path_id id, const std::vector<std::str
           auto instance = result.found ? model::decode<model::vnf_instance>(result.found->value) : std::nullopt;
           if (!instance)
             return give_up(id, drop_reason::unknown_path);
-          auto name = instance->name;
-          instances_.try_emplace(std::move(name), std::move(*instance));
+          if (const auto name = instance->name; instances_.try_emplace(name, std::move(*instance)).second) {
+            instances_stale_ = true; // the watch will bring nothing new
+            follow_instance(name);
+          }
         }
         advance(id);
       });
@@ -215,16 +217,26 @@ void switch_agent::try_uncounted_paths(std::vector<model::path_id> unused) {
   for (const auto id : unused) {
     submit(remove_path{.id = id, .unless_used = true});
     programmed_.erase(id);
+    crossings_.erase(id);
     last_tried_ = id;
   }
 }
 
 /// It is new in the store, has changed, or has gone.
 void switch_agent::follow_path(model::path_id id) {
-  if (programmed_.contains(id))
+  if (programmed_.contains(id)) {
     stale_paths_.insert(id);
-  else if (!awaited_.contains(id))
+    if (const auto path = paths_.find(id); path != paths_.end())
+      crossings_.put(id, path->second.instances);
+  } else if (!awaited_.contains(id))
     return;
+  mark_stale();
+}
+
+/// Its row has changed, or its arms here.
+void switch_agent::follow_instance(const std::string& name) {
+  const auto& across = crossings_.of(name);
+  stale_paths_.insert(across.begin(), across.end());
   mark_stale();
 }
 
@@ -266,6 +278,7 @@ void switch_agent::unprogram(model::path_id id, const counters& counted, bool un
     settings_.accounts->release(id, counted);
   used_lately_[id / 2 % used_lately_.size()].reset();
   programmed_.erase(id);
+  crossings_.erase(id);
 }
 
 bool switch_agent::program(const model::service_path& path) {
@@ -284,7 +297,8 @@ bool switch_agent::program(const model::service_path& path) {
     return true;
   }
   const set_path order{std::move(*compiled), settings_.accounts->of(path)};
-  programmed_.insert_or_assign(path.id, programmed_path{order});
+  if (programmed_.insert_or_assign(path.id, programmed_path{order}).second)
+    crossings_.put(path.id, path.instances);
   look_for_idle_paths();
   submit(order);
   return true;

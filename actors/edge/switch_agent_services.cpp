@@ -18,7 +18,8 @@ void switch_agent::bind(const bind_services& bindings) {
     by_cookie_[each.cookie] = by_name_[each.service.name] = &each;
   names_.services = bindings_;
   if (std::exchange(rewriting_, bindings.rewriting) != rewriting_) {
-    all_paths_stale_ = true;
+    for (const auto& [id, path] : programmed_)
+      stale_paths_.insert(id);
     mark_stale();
   }
   ask_for_flows();

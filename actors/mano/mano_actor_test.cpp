@@ -338,6 +338,38 @@ TEST_CASE("a class is scaled out when its edges ask for it, and in after it") {
   CHECK(world.edges.at("dc1").driver->running.size() + world.edges.at("dc2").driver->running.size() == 1);
 }
 
+TEST_CASE("a path follows the instance that it was led to when that moves") {
+  mano_world world{{"dc1", "dc2", "dc3"}};
+  const auto put_firewall = [&](const std::string& name, const std::string& node, std::size_t number) {
+    const model::vnf_instance row{name, "firewall", node, mano_world::rloc_of(number)};
+    REQUIRE(world.execute(store::put_op{store::table::instances, name, model::encode(row), 0}).ok());
+    world.pass(100ms);
+  };
+  put_firewall("fw-1", "dc2", 2);
+  put_firewall("fw-2", "dc2", 2);
+  world.put_path(2, {"fw-1"});
+  world.miss_path("dc1", 2);
+  world.pass(100ms);
+  world.put_path(2, {"fw-2"});
+  world.pass(100ms);
+  put_firewall("fw-2", "dc3", 3);
+  const auto orders = world.edges.at("dc1").fast_path.all<dataplane::set_path>();
+  REQUIRE(orders.size() == 2);
+  CHECK(orders.back().path.hops.at(0).rloc == mano_world::rloc_of(3));
+}
+
+TEST_CASE("paths are repaired across a class that no service has") {
+  mano_world world;
+  auto settings = two_firewalls();
+  settings.services.clear();
+  (void)world.add_mano("a", settings);
+  world.pass(5s);
+  world.put_path(2, {"fw-1"});
+  world.edges.at("dc1").driver->dead = {"fw-1"};
+  world.pass(1s);
+  CHECK(world.path(2) == names{"fw-2"});
+}
+
 TEST_CASE("instances of a new recipe replace the old ones, one after the other") {
   mano_world world;
   (void)world.add_mano("a", two_firewalls());
