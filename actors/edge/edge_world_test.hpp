@@ -110,6 +110,7 @@ public:
     if (broken.contains(instance.name))
       return unexpected{std::string{"no such image"}};
     running.insert(instance.name);
+    ++starts;
     started_vnf out;
     out.in.device = out.out.device = instance.name;
     return out;
@@ -136,6 +137,7 @@ public:
   std::map<std::string, std::string> states;
   std::vector<surviving_vnf> survivors;
   bool takes_state = true;
+  std::size_t starts = 0;
 };
 
 /// Carries out one operation, and is done.

@@ -1,8 +1,8 @@
 #pragma once
 // How an edge makes and unmakes VNF instances: the border between the VNF host actor and whatever runs functions.
 //
-// Threading: one thread at a time, but for `alive` and `usage`. Calls may block for seconds: the VNF host makes them
-// from a detached actor.
+// Threading: calls may block for seconds, and come from several threads at once (driver_calls.hpp). Two that are about
+// the same instance do so only when the VNF host was restarted during the first.
 
 #include "actors/model/model.hpp"
 #include "base/expected.hpp"

@@ -15,34 +15,6 @@
 namespace glocal::actors {
 namespace {
 
-struct driver_start {
-  model::instantiate_request wanted;
-};
-struct driver_stop {
-  std::string instance;
-};
-struct driver_run {
-  model::state_request order;
-};
-/// What the driver said; an empty failure is success.
-struct driver_answer {
-  started_vnf started;
-  std::string failure;
-  std::string output{};
-};
-
-/// Runs the driver, which blocks, away from the cooperative actors.
-class driver_runner : public runtime::observed_actor {
-public:
-  driver_runner(caf::actor_config& config, const std::string& node, std::shared_ptr<vnf_driver> driver)
-      : runtime::observed_actor{config, "vnf driver", "edge/" + node + "/driver"}, driver_{std::move(driver)} {}
-
-  caf::behavior make_behavior() override;
-
-private:
-  const std::shared_ptr<vnf_driver> driver_;
-};
-
 /// Opening a port takes milliseconds; the agent may have a burst of events to handle first.
 constexpr std::chrono::milliseconds open_timeout{10'000};
 /// Between two looks at what is waited for: quiet, a row, the switch.
@@ -66,37 +38,6 @@ bool is_looked_after(const model::vnf_instance& made, const model::vnf_instance&
 }
 
 } // namespace
-} // namespace glocal::actors
-
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::driver_start)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::driver_stop)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::driver_run)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::driver_answer)
-
-namespace glocal::actors {
-
-caf::behavior driver_runner::make_behavior() {
-  return {
-      [this](const driver_start& order) {
-        const auto& [instance, vnf_class, state, tags] = order.wanted;
-        auto started = driver_->start(instance, vnf_class);
-        if (!started)
-          return driver_answer{{}, started.error()};
-        if (!state.empty())
-          if (const auto given = driver_->run(instance.name, vnf_class.transfer.give, state); !given)
-            return driver_answer{{}, "its state can't be given to it: " + given.error()};
-        return driver_answer{std::move(*started), {}};
-      },
-      [this](const driver_run& order) {
-        auto done = driver_->run(order.order.instance, order.order.command, order.order.input);
-        return done ? driver_answer{{}, {}, std::move(*done)} : driver_answer{{}, done.error()};
-      },
-      [this](const driver_stop& order) {
-        const auto stopped = driver_->stop(order.instance);
-        return driver_answer{{}, stopped ? std::string{} : stopped.error()};
-      },
-  };
-}
 
 vnf_host::vnf_host(caf::actor_config& config, vnf_host_settings settings, std::shared_ptr<vnf_driver> driver,
                    const dataplane::counters& counters, caf::actor supervisor, caf::actor store_client,
@@ -109,8 +50,6 @@ vnf_host::vnf_host(caf::actor_config& config, vnf_host_settings settings, std::s
 caf::behavior vnf_host::make_behavior() {
   // Who asked for these has heard that nobody answers, and asks again.
   std::erase_if(hosted_, [](const auto& each) { return each.second.in.id == dataplane::no_port; });
-  driver_actor_ = settings_.detached_driver ? spawn<driver_runner, caf::detached + caf::linked>(settings_.node, driver_)
-                                            : spawn<driver_runner, caf::linked>(settings_.node, driver_);
   // The whole edge may have been restarted, and the agent have looked for this actor before it was there.
   open_again();
   (void)store_.watch(store::table::catalogue, std::string{model::keys::all_vnf_classes},
@@ -194,18 +133,13 @@ void vnf_host::instantiate(const model::instantiate_request& wanted, reply_promi
     return;
   }
   enter(wanted.instance, wanted.vnf_class);
-  request(driver_actor_, instantiate_timeout, driver_start{wanted})
-      .then(
-          [this, wanted, promise](driver_answer& answer) mutable {
-            if (!answer.failure.empty())
-              return fail(wanted.instance.name, answer.failure, promise);
-            answer.started.in.is_new_function = true;
-            settings_.tags->keep(wanted.instance.name, wanted.tags);
-            open_arms(wanted.instance.name, std::move(answer.started), promise);
-          },
-          [this, wanted, promise](const caf::error& error) mutable {
-            fail(wanted.instance.name, "driver: " + runtime::describe(error), promise);
-          });
+  calls_.start(wanted, [this, name, tags = wanted.tags, promise](driver_answer& answer) {
+    if (!answer.failure.empty())
+      return fail(name, answer.failure, promise);
+    answer.started.in.is_new_function = true;
+    settings_.tags->keep(name, tags);
+    open_arms(name, std::move(answer.started), promise);
+  });
 }
 
 void vnf_host::enter(const model::vnf_instance& instance, const model::vnf_class& vnf_class) {
@@ -355,18 +289,13 @@ void vnf_host::stop_watching(const std::string& name) {
 }
 
 void vnf_host::run_inside(const model::state_request& order, reply_promise promise) {
-  request(driver_actor_, instantiate_timeout, driver_run{order})
-      .then(
-          [this, name = order.instance, promise](driver_answer& answer) mutable {
-            if (answer.failure.empty() && answer.output.size() > max_state_bytes)
-              answer.failure = "more than " + std::to_string(max_state_bytes) + " bytes of state";
-            promise.deliver(answer.failure.empty()
-                                ? reply_message({std::nullopt, {}, std::move(answer.output), settings_.tags->of(name)})
-                                : reply_message({std::nullopt, answer.failure}));
-          },
-          [promise](const caf::error& error) mutable {
-            promise.deliver(reply_message({std::nullopt, "driver: " + runtime::describe(error)}));
-          });
+  calls_.run(order, [this, name = order.instance, promise](driver_answer& answer) mutable {
+    if (answer.failure.empty() && answer.output.size() > max_state_bytes)
+      answer.failure = "more than " + std::to_string(max_state_bytes) + " bytes of state";
+    promise.deliver(answer.failure.empty()
+                        ? reply_message({std::nullopt, {}, std::move(answer.output), settings_.tags->of(name)})
+                        : reply_message({std::nullopt, answer.failure}));
+  });
 }
 
 void vnf_host::terminate(const model::terminate_request& order, reply_promise promise) {
@@ -482,24 +411,18 @@ void vnf_host::end(const std::string& name, reply_promise promise) {
   close_arms(name);
   stop_watching(name);
   const auto under_way = ending_.insert(name);
-  request(driver_actor_, instantiate_timeout, driver_stop{name})
-      .then(
-          [this, name, under_way, promise](const driver_answer& answer) mutable {
-            ending_.erase(under_way);
-            if (!answer.failure.empty())
-              return tell(promise, {std::nullopt, answer.failure});
-            settings_.tags->keep(name, {});
-            auto ended = hosted_.extract(name);
-            model::vnf_instance instance;
-            if (ended)
-              instance = ended.mapped().instance;
-            instance.name = name;
-            tell(promise, {instance, {}});
-          },
-          [this, under_way, promise](const caf::error& error) mutable {
-            ending_.erase(under_way);
-            tell(promise, {std::nullopt, "driver: " + runtime::describe(error)});
-          });
+  calls_.stop(name, [this, name, under_way, promise](const driver_answer& answer) mutable {
+    ending_.erase(under_way);
+    if (!answer.failure.empty())
+      return tell(promise, {std::nullopt, answer.failure});
+    settings_.tags->keep(name, {});
+    auto ended = hosted_.extract(name);
+    model::vnf_instance instance;
+    if (ended)
+      instance = ended.mapped().instance;
+    instance.name = name;
+    tell(promise, {instance, {}});
+  });
 }
 
 void vnf_host::fail(const std::string& name, const std::string& why, reply_promise promise) {
@@ -507,8 +430,7 @@ void vnf_host::fail(const std::string& name, const std::string& why, reply_promi
   spdlog::error("instance {} could not be started: {}", name, why);
   close_arms(name);
   hosted_.erase(name);
-  request(driver_actor_, instantiate_timeout, driver_stop{name})
-      .then([](const driver_answer&) {}, [](const caf::error&) {});
+  calls_.stop(name, [](const driver_answer&) {});
   tell(promise, {std::nullopt, why});
 }
 
@@ -521,6 +443,7 @@ dataplane::port_id vnf_host::free_port(std::size_t offset) const {
 }
 
 void vnf_host::on_exit() {
+  calls_.forget_waiting();
   const model::lifecycle_reply gone{std::nullopt, "its host has ended"};
   for (auto& [name, its] : std::exchange(opening_, {}))
     tell(its.promise, gone);

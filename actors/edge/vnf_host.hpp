@@ -3,7 +3,7 @@
 //
 // instantiate: driver starts the function → the switch opens its arms → a monitor watches it → the answer says where it
 // is. Asking again for what runs is answered at once, so the MANO may repeat itself. Steps that block (the driver's)
-// run in a detached actor; requests wait for each other there.
+// are made by others (driver_calls.hpp).
 // terminate, when quiet: of an instance that has moved away or was drained. Its monitor ends at once, as the new place
 // has one; its ports go, and the answer comes, when nothing has passed them for `quiet_time`.
 // Orders about one instance do not overtake each other: while it is being started or ended the other is refused, and
@@ -15,6 +15,7 @@
 // An instance is checked as the catalogue says now, unless its class is made of something else by then: the new check
 // may be one that only the new recipe lets through.
 
+#include "actors/edge/driver_calls.hpp"
 #include "actors/edge/messages.hpp"
 #include "actors/edge/path_tags.hpp"
 #include "actors/edge/vnf_driver.hpp"
@@ -43,7 +44,7 @@ inline constexpr std::uint16_t lifecycle_reply = runtime::kind_ranges::mano + 3;
 inline constexpr std::uint16_t run_command = runtime::kind_ranges::mano + 4;
 } // namespace mano_kind
 
-/// A driver's start may run several set-up commands of 20 s each.
+/// So long a MANO waits for an answer. What takes longer goes on, and it asks again.
 inline constexpr std::chrono::milliseconds instantiate_timeout{60'000};
 
 /// Until a function that has moved must let a check through; the MANO still waits then.
@@ -158,7 +159,7 @@ private:
   const std::shared_ptr<runtime::directory> directory_;
   const std::shared_ptr<hosted_instances> kept_;
   hosted_instances& hosted_ = *kept_;
-  caf::actor driver_actor_;
+  driver_calls calls_{*this, settings_.node, driver_, settings_.detached_driver};
   actor_store store_;
   std::map<std::string, model::vnf_class> classes_;
   std::map<std::string, opening> opening_;

@@ -375,6 +375,23 @@ TEST_CASE("an instance that can't be made takes no port of the edge along") {
   CHECK(edge.fast_path.all<dataplane::remove_port>().empty());
 }
 
+TEST_CASE("an instance that takes longer to make than a MANO waits is made once") {
+  mano_world world;
+  (void)terminate(world); // the driver has a runner now
+  world.pass(1s);
+  for (const auto& record : world.simulation.observatory().snapshot())
+    if (record.name.starts_with("edge/dc1/driver"))
+      world.simulation.hold_back(record.id);
+  (void)world.add_mano("a", one_movable_firewall());
+  world.pass(3 * instantiate_timeout);
+  REQUIRE(world.instance("fw-1").phase == model::instance_phase::starting);
+  world.simulation.release_all();
+  world.pass(10s);
+  CHECK(world.instance("fw-1").phase == model::instance_phase::running);
+  CHECK(world.edges.at("dc1").driver->starts == 1);
+  check_has_firewall(world, "dc1", true);
+}
+
 TEST_CASE("an instance that is being started is not ended underneath") {
   mano_world world;
   const auto started = instantiate(world), ended = terminate(world);

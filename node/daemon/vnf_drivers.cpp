@@ -58,6 +58,26 @@ bool has_ipv6_hosts(const cluster_config& config) {
 
 } // namespace
 
+/// Of one thread at one instance.
+class vnf_drivers::turn {
+public:
+  turn(vnf_drivers& of, const std::string& instance) : of_{of}, instance_{instance} {
+    std::unique_lock lock{of_.mutex_};
+    of_.handed_back_.wait(lock, [this] { return of_.in_hand_.insert(instance_).second; });
+  }
+  turn(const turn&) = delete;
+  turn& operator=(const turn&) = delete;
+  ~turn() {
+    const std::lock_guard lock{of_.mutex_};
+    of_.in_hand_.erase(instance_);
+    of_.handed_back_.notify_all();
+  }
+
+private:
+  vnf_drivers& of_;
+  const std::string& instance_;
+};
+
 vnf_drivers::vnf_drivers(const cluster_config& config, const std::filesystem::path& records)
     : mtu_{config.largest_attachment_mtu()}, has_ipv6_{mtu_ >= least_ipv6_mtu && has_ipv6_hosts(config)},
       hosted_{records / "hosted"}, netns_{records}, memif_{records / "memif"} {}
@@ -108,6 +128,7 @@ std::set<std::string> vnf_drivers::surviving_devices() const {
 }
 
 std::uint32_t vnf_drivers::index_of(const std::string& instance) {
+  const std::lock_guard lock{mutex_};
   const auto is_taken = [&](std::uint32_t index) {
     return std::any_of(indices_.begin(), indices_.end(),
                        [&](const auto& each) { return each.first != instance && each.second == index; });
@@ -118,16 +139,22 @@ std::uint32_t vnf_drivers::index_of(const std::string& instance) {
   return indices_[instance] = out;
 }
 
+void vnf_drivers::release_index(const std::string& instance) {
+  const std::lock_guard lock{mutex_};
+  indices_.erase(instance);
+}
+
 expected<actors::started_vnf, std::string> vnf_drivers::start(const model::vnf_instance& instance,
                                                               const model::vnf_class& vnf_class) {
   if (instance.name.find('/') != std::string::npos) // it names files, and has come by the network
     return unexpected{"'" + instance.name + "' is no name of an instance"};
+  const turn mine{*this, instance.name};
   const auto record = hosted_ / instance.name;
   std::error_code seen_below;
   std::filesystem::remove(record, seen_below); // one that is half made has none
   const auto spec = spec_of(instance, vnf_class, index_of(instance.name));
   if (const auto made = make(spec, vnf_class); !made) {
-    indices_.erase(instance.name);
+    release_index(instance.name);
     return unexpected{made.error()};
   }
   std::filesystem::create_directories(hosted_, seen_below);
@@ -192,6 +219,7 @@ expected<void, std::string> vnf_drivers::adopt(const std::string& instance, cons
 expected<void, std::string> vnf_drivers::stop(const std::string& instance) {
   if (instance.find('/') != std::string::npos) // start() refuses it
     return {};
+  const turn mine{*this, instance};
   std::error_code absent;
   std::filesystem::remove(hosted_ / instance, absent);
   {
@@ -201,7 +229,7 @@ expected<void, std::string> vnf_drivers::stop(const std::string& instance) {
   for (auto stopped : {netns_.stop(instance), memif_.stop(instance)})
     if (!stopped)
       return unexpected{stopped.error().message};
-  indices_.erase(instance);
+  release_index(instance);
   return {};
 }
 

@@ -13,9 +13,11 @@
 #include "node/drivers/memif_driver.hpp"
 #include "node/drivers/netns_driver.hpp"
 
+#include <condition_variable>
 #include <filesystem>
 #include <map>
 #include <mutex>
+#include <set>
 #include <string>
 
 namespace glocal::node {
@@ -47,6 +49,8 @@ public:
   [[nodiscard]] expected<void, std::string> stop_all(const std::set<std::string>& spared = {});
 
 private:
+  class turn;
+
   [[nodiscard]] instance_spec spec_of(const model::vnf_instance& instance, const model::vnf_class& vnf_class,
                                       std::uint32_t index) const;
   [[nodiscard]] expected<void, std::string> make(const instance_spec& spec, const model::vnf_class& vnf_class);
@@ -57,6 +61,7 @@ private:
   [[nodiscard]] std::string arm_settings() const;
   /// The lowest that no other instance has: picks the arms' subnets and MAC addresses, which differ within a node.
   [[nodiscard]] std::uint32_t index_of(const std::string& instance);
+  void release_index(const std::string& instance);
 
   const std::uint16_t mtu_;
   const bool has_ipv6_;
@@ -64,9 +69,12 @@ private:
   std::vector<actors::surviving_vnf> survivors_;
   netns_driver netns_;
   memif_driver memif_;
-  std::map<std::string, std::uint32_t> indices_;
-  /// Guards static_, which `alive` reads on any thread.
+  /// Guards what follows.
   mutable std::mutex mutex_;
+  std::map<std::string, std::uint32_t> indices_;
+  /// Instances that are being started or stopped.
+  std::set<std::string> in_hand_;
+  std::condition_variable handed_back_;
   /// Devices of static instances.
   std::map<std::string, model::static_ports> static_;
 };

@@ -69,7 +69,7 @@ void story::hold_driver() {
   const auto name = "edge/" + any(dice_, all_edges) + "/driver";
   tell("{} takes its time", name);
   for (const auto& record : cluster.simulation.observatory().snapshot())
-    if (record.name == name)
+    if (record.name.starts_with(name))
       cluster.simulation.hold_back(record.id);
 }
 
