@@ -121,12 +121,14 @@ void vnf_monitor::measure() {
 
 std::uint64_t vnf_monitor::carried_packets() const noexcept {
   const auto &in = counters_.ports[settings_.in_arm], &out = counters_.ports[settings_.out_arm];
-  return without(in.tx_packets.value() + out.tx_packets.value(), checks().packets.value());
+  return without(in.tx_packets.value() + out.tx_packets.value(),
+                 checks().packets.value() + counters_.checks[settings_.out_arm].packets.value());
 }
 
 std::uint64_t vnf_monitor::carried_bytes() const noexcept {
   const auto &in = counters_.ports[settings_.in_arm], &out = counters_.ports[settings_.out_arm];
-  return without(in.tx_bytes.value() + out.tx_bytes.value(), checks().bytes.value());
+  return without(in.tx_bytes.value() + out.tx_bytes.value(),
+                 checks().bytes.value() + counters_.checks[settings_.out_arm].bytes.value());
 }
 
 void vnf_monitor::publish() {

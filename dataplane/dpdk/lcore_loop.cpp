@@ -20,6 +20,11 @@ namespace {
 /// Rounds without work before blocking. A round costs well under a microsecond and a block about ten, so a few spare a
 /// block when the answer to what was just sent is on its way; many would take the CPU from who is to send it.
 constexpr unsigned idle_rounds_before_block = 4;
+/// Of more queues, an lcore that wakes looks only at those that woke it: the head of each socket's ring is on a page of
+/// its own, and to look at 200 that are empty took half the time of an lcore with 100 functions at rest.
+constexpr std::size_t few_queues = 16;
+/// If it has not blocked again by then, it is busy, and looks at all.
+constexpr std::uint64_t rest_ns = 100'000;
 
 /// How late a frame may be seen at a port that can't wake us.
 constexpr std::chrono::milliseconds blind_poll_interval{1};
@@ -82,13 +87,17 @@ bool lcore_loop::do_round() noexcept {
   // A new port's add_port was submitted before its device was handed over: nothing is received there until all orders
   // up to that are executed.
   bool worked = change_ports();
+  if (worked)
+    resting_.reset();
   auto due = worked ? channel_.waiting_commands() : 1;
   for (; due > 0 && switch_.execute_commands(monotonic_ns(), sink_); worked = true)
     due -= std::min(due, edge_switch::max_commands_at_once);
   for (std::size_t i = 0; i < queue_count_; ++i)
-    worked |= receive(queues_[i]);
+    worked |= !resting_[i] && receive(queues_[i]);
   worked |= take_from_others();
   const auto now = monotonic_ns();
+  if (now >= rest_ends_ns_)
+    resting_.reset();
   if (now >= switch_.deadline()) {
     switch_.expire(now, sink_);
     worked = true;
@@ -253,6 +262,20 @@ void lcore_loop::block() noexcept {
       (void)!read(wake_.get(), &drained, sizeof drained);
     } else if ((events & (EPOLLERR | EPOLLHUP)) != 0)
       calm(data.fd);
+  }
+  resting_.reset();
+  if (const auto heard = static_cast<std::size_t>(count); queue_count_ > few_queues && heard < ready.size())
+    rest_all_but({ready.data(), heard});
+}
+
+/// A socket that gets a frame meanwhile keeps the lcore from blocking.
+void lcore_loop::rest_all_but(std::span<const epoll_event> ready) noexcept {
+  rest_ends_ns_ = monotonic_ns() + rest_ns;
+  for (std::size_t i = 0; i < queue_count_; ++i) {
+    const auto& queue = queues_[i];
+    resting_[i] =
+        queue.socket != nullptr && queue.wake_descriptor >= 0 && queue.unannounced.none() &&
+        std::ranges::none_of(ready, [&](const auto& event) { return event.data.fd == queue.wake_descriptor; });
   }
 }
 

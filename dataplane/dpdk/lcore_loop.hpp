@@ -16,6 +16,8 @@
 #include <atomic>
 #include <bitset>
 
+struct epoll_event;
+
 namespace glocal::dataplane {
 
 /// Tells an lcore to use a port or to let go of it, and then the agent's side that it did.
@@ -91,6 +93,7 @@ private:
   void end_to_receive(port_id id) noexcept;
   static void take_signals_of(int number) noexcept;
   void block() noexcept;
+  void rest_all_but(std::span<const epoll_event> ready) noexcept;
   void calm(int number) noexcept;
 
   const lcore_config config_;
@@ -102,6 +105,9 @@ private:
   const descriptor epoll_, wake_;
   std::array<rx_queue, max_ports> queues_{};
   std::size_t queue_count_ = 0, blind_queues_ = 0;
+  /// By place in `queues_`: those that were empty when the lcore woke, and are not looked at before that time.
+  std::bitset<max_ports> resting_;
+  std::uint64_t rest_ends_ns_ = 0;
   /// Those that this lcore receives for.
   vlan_ports ports_;
   /// In a row, from other lcores.

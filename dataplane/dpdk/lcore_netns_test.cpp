@@ -88,9 +88,10 @@ public:
   wire_end(const wire_end&) = delete;
   wire_end& operator=(const wire_end&) = delete;
 
-  void send(const bytes& frame) {
-    REQUIRE(::send(socket_, frame.data(), frame.size(), 0) == static_cast<ssize_t>(frame.size()));
+  [[nodiscard]] bool try_to_send(const bytes& frame) const {
+    return ::send(socket_, frame.data(), frame.size(), 0) == static_cast<ssize_t>(frame.size());
   }
+  void send(const bytes& frame) const { REQUIRE(try_to_send(frame)); }
   /// The first frame that `is_wanted` accepts; empty after two seconds without one.
   template <class Predicate>
   bytes receive(Predicate is_wanted) {
@@ -415,6 +416,34 @@ TEST_CASE("an idle lcore blocks") {
   const auto gone = edge->activity().rounds.value();
   ::poll(nullptr, 0, 200);
   CHECK(edge->activity().rounds.value() - gone < 1000);
+}
+
+TEST_CASE("among many ports that rest each is heard, also while another is flooded") {
+  constexpr port_id ports = 24;
+  const auto edge = start_lcore();
+  for (port_id id = 0; id < ports; ++id) {
+    const auto number = std::to_string(id);
+    shell("ip link add many" + number + " up type veth peer name far" + number + " && ip link set far" + number +
+          " up");
+    submit_eventually(*edge, add_port{gateway(id, "af_packet:many" + number)});
+  }
+  const auto question = arp_request(mac_address{{2, 0, 0, 0, 0, 7}}, "10.1.0.7", "10.1.0.1");
+  wire_end flooded{"far0"};
+  const bool is_busy = GENERATE(false, true);
+  const std::jthread flood{[&](const std::stop_token& stop) {
+    while (is_busy && !stop.stop_requested())
+      (void)flooded.try_to_send(question);
+  }};
+  for (port_id id = 1; id < ports; ++id) {
+    wire_end far{("far" + std::to_string(id)).c_str()};
+    const auto heard = [id](const counters& all) -> auto& {
+      return all.ports[id].rx_packets;
+    };
+    const auto before = heard(edge->statistics()).value();
+    far.send(question);
+    check_reaches(*edge, heard, before + 1);
+  }
+  shell("for i in $(seq 0 " + std::to_string(ports - 1) + "); do ip link del many$i; done");
 }
 
 TEST_CASE("a tap port answers ping and takes its interface with it") {

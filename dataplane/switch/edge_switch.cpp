@@ -282,6 +282,8 @@ void edge_switch::answer_neighbour(const port_config& port, arrival& in) noexcep
     return drop(in.frame, *bad);
   if (in.frame.is_traced()) [[unlikely]]
     tracer_.answered(in.frame);
+  if (port.is_arm())
+    count_check(port.id, in.frame);
   tx_.push(port.id, in.frame, *out_);
 }
 

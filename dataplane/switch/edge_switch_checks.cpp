@@ -54,6 +54,8 @@ bool edge_switch::take_check(const port_config& port, arrival& in) noexcept {
   return true;
 }
 
+/// ARP and ND at an arm count as well, in the slot that has its number: else a function at rest would seem to carry
+/// packets, and all edges would hear of that twice a minute.
 void edge_switch::count_check(std::uint32_t slot, const packet& frame) noexcept {
   counters_.checks[slot].packets.add();
   counters_.checks[slot].bytes.add(frame.length);

@@ -67,6 +67,19 @@ TEST_CASE("a check crosses a function both ways, and is no flow's packet") {
   CHECK(it.channel.statistics().flows_now.value() == 0);
 }
 
+TEST_CASE("ARP at an arm is no load of the function's either") {
+  edge it;
+  const auto before = counted(it, out_arm).packets.value();
+  it.receive(out_arm, arp_request(host_mac, "169.254.2.2", "169.254.2.1"));
+  CHECK(it.sent().size() == 1);
+  CHECK(counted(it, out_arm).packets.value() == before + 1);
+  it.advance(1h);
+  it.order(through_function(1));
+  (void)it.sent();
+  CHECK(counted(it, in_arm).packets.value() + counted(it).packets.value() ==
+        it.channel.statistics().ports[in_arm].tx_packets.value());
+}
+
 TEST_CASE("what did not cross the function is no answer") {
   edge it;
   it.order(through_function(1));

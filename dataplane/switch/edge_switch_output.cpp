@@ -207,6 +207,8 @@ void edge_switch::solicit(const neighbour& wanted) noexcept {
     return;
   if (write_solicitation(question, wanted.address, own_address_for(*port, wanted.address), port->mac))
     return out_->release(question);
+  if (port->is_arm())
+    count_check(port->id, question);
   tx_.push(port->id, question, *out_);
 }
 
