@@ -8,6 +8,7 @@
 #include "runtime/atoms.hpp"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 namespace glocal::actors {
@@ -18,6 +19,8 @@ namespace {
 
 /// Flows looked at each time.
 constexpr std::size_t page = 128;
+/// A page that is not filled has asked each slot: with eight edges that was most of what an idle store did.
+constexpr unsigned rests_after_all = 9;
 
 bool may_move(const model::vnf_instance& row, const std::string& from) {
   return row.is_scaled && row.node == from && row.takes_flows() && row.next_node.empty() && row.former_nodes.empty();
@@ -59,6 +62,8 @@ void instance_mover::watch_flows() {
       paths_.erase(*id);
   });
   (void)store_.watch(store::table::links, "", [this](const watch_event& event) {
+    if (event.entry.key.starts_with(model::keys::all_shared_links)) // a copy
+      return;
     if (const auto link = value_of<model::link_state>(event))
       delays_.set(delays_.number(link->from), delays_.number(link->to), static_cast<float>(link->delay_us));
   });
@@ -74,22 +79,38 @@ void instance_mover::watch_flows() {
 void instance_mover::look() {
   delayed_send(this, settings_.pace.period, runtime::tick_atom_v);
   const auto here = delays_.number(settings_.node);
+  // One of a class at a time: it may have to be drained, and the others would all want to go with it.
+  std::set<std::string> moving;
+  for (const auto& [name, known] : instances_)
+    if (!known.row.next_node.empty() || !known.row.former_nodes.empty())
+      moving.insert(known.row.vnf_class);
   bool is_needed = false;
   for (auto& [name, known] : instances_) {
     if (!may_move(known.row, settings_.node))
       continue;
     is_needed = true;
-    if (const auto to = known.place.wanted(here, delays_, clock().now(), settings_.pace))
+    if (moving.contains(known.row.vnf_class))
+      continue;
+    if (const auto to = known.place.wanted(here, delays_, clock().now(), settings_.pace)) {
+      moving.insert(known.row.vnf_class);
       ask(name, known, *to);
+    }
   }
-  if (is_needed)
-    store_.scan(store::table::flows, "", page, continuation_,
-                [this](expected<store::scan_page, store::store_error> got) {
-                  continuation_ = got ? std::move(got->continuation) : std::string{};
-                  for (const auto& entry : got ? got->entries : std::vector<store::entry>{})
-                    if (const auto flow = model::decode<model::flow_record>(entry.value))
-                      see(*flow);
-                });
+  if (rests_ > 0)
+    --rests_;
+  else if (is_needed)
+    read_flows();
+}
+
+void instance_mover::read_flows() {
+  store_.scan(store::table::flows, "", page, continuation_, [this](expected<store::scan_page, store::store_error> got) {
+    if (got && continuation_.empty() && got->continuation.empty())
+      rests_ = rests_after_all;
+    continuation_ = got ? std::move(got->continuation) : std::string{};
+    for (const auto& entry : got ? got->entries : std::vector<store::entry>{})
+      if (const auto flow = model::decode<model::flow_record>(entry.value))
+        see(*flow);
+  });
 }
 
 void instance_mover::see(const model::flow_record& flow) {

@@ -2,8 +2,8 @@
 // Asks the central MANO to move this edge's instances closer to the flows that cross them (relocation.hpp).
 //
 // Where flows come from and go to is global state: once a second it reads a page of table `flows`, the next one each
-// time. Only instances that the MANO made for their class's scale are moved; an operator's stay where they were put.
-// The request is the instance's own row, as that of `glocal vnf move`.
+// time; a table that is less than a page, seldom. Only instances that the MANO made for their class's scale are moved;
+// an operator's stay where they were put. The request is the instance's own row, as that of `glocal vnf move`.
 //
 // State: watched, from when the edge first has such an instance; rebuilt after a restart.
 
@@ -39,6 +39,7 @@ private:
   void follow_instance(const store::watch_event& event);
   void watch_flows();
   void look();
+  void read_flows();
   void see(const model::flow_record& flow);
   /// Empty when nobody is known to have it.
   [[nodiscard]] std::string edge_of(model::tenant_id tenant, const ip_address& address) const;
@@ -53,6 +54,8 @@ private:
   std::map<std::string, std::string> homes_;
   policy::delay_table delays_;
   std::string continuation_;
+  /// Looks that read no flows.
+  unsigned rests_ = 0;
   std::uint64_t flows_seen_ = 0, asked_ = 0;
 };
 

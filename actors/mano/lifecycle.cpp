@@ -59,8 +59,10 @@ std::optional<step> advance(const model::vnf_instance& row, const instance_view&
       return std::nullopt;
     if (view.is_dead)
       return stop(row, false);
+    if (wants_to_move && !is_drained_to_move(*vnf_class))
+      return move(row, *vnf_class);
     if (wants_to_move)
-      return is_drained_to_move(*vnf_class) ? write(row, instance_phase::draining) : move(row, *vnf_class);
+      return vnf_class->scale && view.serves_alone ? std::nullopt : std::optional{write(row, instance_phase::draining)};
     if (view.is_replaceable && row.recipe != recipe_of(*vnf_class))
       return write(row, instance_phase::replacing);
     return follow_capacity(row, *vnf_class);

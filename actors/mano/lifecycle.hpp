@@ -2,7 +2,8 @@
 // What an instance needs next, from what is written of it and what is seen of it: the MANO's rules as a pure function.
 //
 //   starting  ─ start → running
-//   running   ─ it is to move ─ start it there → running (a class whose state can't be carried is drained first)
+//   running   ─ it is to move ─ start it there → running (a class whose state can't be carried is drained first;
+//               if it has a scale, not before another one serves)
 //             ─ it is dead ─ stop → starting
 //             ─ its recipe changed, and another one serves → replacing
 //             ─ its class has another capacity → running, with that
@@ -34,6 +35,8 @@ struct instance_view {
   bool is_overdue = false;
   /// It has flows, and no other instance of its class is to take new ones.
   bool is_needed = false;
+  /// It serves, and no other instance of its class does that is to stay.
+  bool serves_alone = false;
 
   [[nodiscard]] bool waits_for_flows() const noexcept { return !is_quiet && !is_dead && !is_overdue; }
 };

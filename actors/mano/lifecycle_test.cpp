@@ -119,7 +119,7 @@ TEST_CASE("a new instance goes where there is room, away from its like, to the e
   const std::vector<model::vnf_class> classes{small, big};
   std::vector<host_node> nodes{{"a", {}, {4000, 4096}}, {"b", {}, {4000, 2048}}, {"c", {}, {1000, 0}}};
   const auto place_of = [&](const model::vnf_class& what, const std::vector<model::vnf_instance>& there) {
-    const auto* found = place(what, nodes, there, classes);
+    const auto* found = occupancy{there, classes}.place(what, nodes);
     return found == nullptr ? std::string{"nowhere"} : found->name;
   };
   CHECK(place_of(big, {}) == "a"); // b's memory would be fuller
@@ -128,6 +128,9 @@ TEST_CASE("a new instance goes where there is room, away from its like, to the e
   CHECK(place_of(big, {{"1", "big", "a", {}}, {"2", "big", "a", {}}, {"3", "big", "b", {}}, {"4", "big", "b", {}}}) ==
         "nowhere");
   CHECK(place_of(small, {{"1", "small", "a", {}}, {"2", "small", "b", {}}}) == "c");
+  const std::vector<host_node> unbounded{{"a", {}}, {"b", {}}};
+  CHECK(occupancy(std::vector<model::vnf_instance>{{"1", "big", "a", {}}}, classes).place(small, unbounded)->name ==
+        "b");
   model::vnf_instance coming{"1", "big", "c", {}};
   coming.next_node = "a";
   CHECK(place_of(big, {coming}) == "b");
@@ -139,12 +142,12 @@ TEST_CASE("a new instance goes where there is room, away from its like, to the e
   shared.driver = "memif";
   const host_node narrow{.name = "a", .rloc = {}, .most_memif_instances = 1};
   const std::vector<model::vnf_instance> plain{{"1", "big", "a", {}}}, on_memif{{"1", "shared", "a", {}}};
-  CHECK(has_ports_for(shared, narrow, plain, std::array{big, shared}));
-  CHECK(has_ports_for(big, narrow, on_memif, std::array{big, shared}));
-  CHECK_FALSE(has_ports_for(shared, narrow, on_memif, std::array{big, shared}));
+  CHECK(occupancy(plain, std::array{big, shared}).has_ports_for(shared, narrow));
+  CHECK(occupancy(on_memif, std::array{big, shared}).has_ports_for(big, narrow));
+  CHECK_FALSE(occupancy(on_memif, std::array{big, shared}).has_ports_for(shared, narrow));
   nodes[0].is_up = false;
   CHECK(place_of(big, {}) == "b");
-  CHECK(place(big, {}, {}, classes) == nullptr);
+  CHECK(occupancy{}.place(big, {}) == nullptr);
 }
 
 TEST_CASE("a recipe is what instances are made of, and nothing else") {

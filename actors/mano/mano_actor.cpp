@@ -233,24 +233,34 @@ bool mano_actor::is_quiet(const known_instance& of) const {
 }
 
 bool mano_actor::has_successor(const known_instance& of) const {
-  return std::ranges::any_of(instances_, [&](const auto& each) {
-    const auto& other = each.second.row;
-    return other.vnf_class == of.row.vnf_class && !is_away(other.node, settings_.node_patience) &&
+  return std::ranges::any_of(by_class_.at(of.row.vnf_class), [&](const auto* each) {
+    const auto& other = each->row;
+    return !is_away(other.node, settings_.node_patience) &&
            (other.takes_flows() || other.phase == instance_phase::starting);
   });
 }
 
 bool mano_actor::is_replaceable(const known_instance& of) const {
   bool is_covered = false;
-  for (const auto& [name, other] : instances_) {
-    if (name == of.row.name || other.row.vnf_class != of.row.vnf_class)
+  for (const auto* each : by_class_.at(of.row.vnf_class)) {
+    const auto& other = *each;
+    if (&other == &of)
       continue;
     if (other.is_busy || other.row.phase == instance_phase::replacing || other.row.phase == instance_phase::starting)
       return false;
-    // One that has just begun is not known to all edges yet.
-    is_covered |= serves(other) && clock().now() - other.changed_at >= quiet_report_time;
+    is_covered |= serves(other) && is_settled(other);
   }
   return is_covered;
+}
+
+bool mano_actor::serves_alone(const known_instance& of) const {
+  return serves(of) && std::ranges::none_of(by_class_.at(of.row.vnf_class), [&](const auto* other) {
+           return other != &of && other->row.next_node.empty() && serves(*other) && is_settled(*other);
+         });
+}
+
+bool mano_actor::is_settled(const known_instance& of) const {
+  return clock().now() - of.changed_at >= quiet_report_time;
 }
 
 /// Of one that was just made, its monitor's former word says nothing.
@@ -278,6 +288,7 @@ mano::instance_view mano_actor::view_of(const known_instance& of) const {
   out.is_dead = is_dead(of);
   out.is_overdue = is_overdue(of);
   out.is_needed = of.row.phase == instance_phase::replacing && flows_of(of.row.name) > 0 && !has_successor(of);
+  out.serves_alone = !of.row.next_node.empty() && serves_alone(of);
   if (!of.row.takes_flows())
     out.is_quiet = is_quiet(of);
   else if (const auto* vnf_class = find_class(of.row.vnf_class);
@@ -298,6 +309,10 @@ void mano_actor::look() {
     return;
   if (!is_seeded_)
     return seed();
+  by_class_.clear();
+  for (auto& [name, known] : instances_)
+    by_class_[known.row.vnf_class].push_back(&known);
+  call_off_moves_without_room();
   for (auto& [name, known] : instances_)
     advance(known);
   if (clock().now() - scaled_at_ < scaling_period)
@@ -309,9 +324,7 @@ void mano_actor::look() {
     if (const auto* of = find_class(known.row.vnf_class); of != nullptr && of->rewrites)
       rewriting.insert(name);
   collector_.look(scaled_at_, paths_, rewriting);
-  for (const auto& [name, vnf_class] : classes_)
-    if (vnf_class.scale)
-      scale(vnf_class);
+  scale_classes();
 }
 
 /// That of an instance which has ended goes with its row. But writes of table status are not repeated, and the

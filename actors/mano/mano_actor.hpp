@@ -119,6 +119,9 @@ private:
   [[nodiscard]] bool has_successor(const known_instance& of) const;
   /// Another one takes its flows, and none is being made anew.
   [[nodiscard]] bool is_replaceable(const known_instance& of) const;
+  [[nodiscard]] bool serves_alone(const known_instance& of) const;
+  /// One that has just begun is not known to all edges yet.
+  [[nodiscard]] bool is_settled(const known_instance& of) const;
   [[nodiscard]] const seen_instance* seen(const std::string& instance) const;
   [[nodiscard]] std::uint64_t flows_of(const std::string& instance) const;
   void erase_stale_reports();
@@ -141,8 +144,12 @@ private:
   void settle(const std::string& name, const std::string& problem);
 
   // What it does for classes.
-  void scale(const model::vnf_class& vnf_class);
-  void add_instance(const model::vnf_class& vnf_class);
+  void call_off_moves_without_room();
+  void scale_classes();
+  /// Ends one that is too many. Returns how many are missing.
+  [[nodiscard]] std::uint32_t scale_in(const model::vnf_class& vnf_class);
+  void scale_out(const std::map<std::string, std::uint32_t>& missing);
+  const model::vnf_instance& add_instance(const model::vnf_class& vnf_class, const mano::host_node& place);
   [[nodiscard]] bool serves(const known_instance& instance) const;
 
   /// instances, catalogue, status, paths.
@@ -160,6 +167,8 @@ private:
   std::map<std::string, std::uint32_t> wanted_;
   std::set<std::string> services_;
   std::map<std::string, known_instance> instances_;
+  /// Into them, during a look only.
+  std::map<std::string, std::vector<known_instance*>> by_class_;
   std::map<std::string, seen_instance> seen_;
   published_paths paths_;
   path_collector collector_;

@@ -17,61 +17,115 @@ bool mano_actor::serves(const known_instance& instance) const {
          !is_away(instance.row.node, std::chrono::milliseconds{0});
 }
 
-void mano_actor::scale(const model::vnf_class& vnf_class) {
-  std::uint32_t there = 0, coming = 0;
-  known_instance* least = nullptr;
+/// Edges ask for moves by delays alone (actors/edge/instance_mover.hpp), and a hundred may want the same place.
+void mano_actor::call_off_moves_without_room() {
+  const auto is_to_begin = [](const known_instance& known) {
+    const auto& row = known.row;
+    return row.is_scaled && row.phase == instance_phase::running && !row.next_node.empty() &&
+           row.next_node != row.node && row.former_nodes.empty() && !known.is_busy;
+  };
+  if (std::ranges::none_of(instances_, [&](const auto& each) { return is_to_begin(each.second); }))
+    return;
+  const auto staying = [](model::vnf_instance row) {
+    row.next_node.clear();
+    return row;
+  };
+  mano::occupancy taken;
+  for (const auto& [name, known] : instances_)
+    taken.add(is_to_begin(known) ? staying(known.row) : known.row, find_class(known.row.vnf_class));
   for (auto& [name, known] : instances_) {
-    if (known.row.vnf_class != vnf_class.name || is_away(known.row.node, settings_.node_patience))
+    const auto* to = is_to_begin(known) ? find_node(known.row.next_node) : nullptr;
+    const auto* vnf_class = to == nullptr ? nullptr : find_class(known.row.vnf_class);
+    if (vnf_class == nullptr)
+      continue;
+    if (taken.has_room_for(*vnf_class, *to)) {
+      taken.add({name, vnf_class->name, to->name, to->rloc}, vnf_class);
+      continue;
+    }
+    spdlog::info("instance {} stays at {}: {} has no room for it", name, known.row.node, to->name);
+    known.is_busy = true;
+    write(name, known.version, staying(known.row));
+  }
+}
+
+void mano_actor::scale_classes() {
+  shortages_.clear();
+  std::map<std::string, std::uint32_t> missing;
+  for (const auto& [name, vnf_class] : classes_)
+    if (const auto count = vnf_class.scale ? scale_in(vnf_class) : 0; count > 0)
+      missing.emplace(name, count);
+  if (!missing.empty())
+    scale_out(missing);
+}
+
+std::uint32_t mano_actor::scale_in(const model::vnf_class& vnf_class) {
+  std::uint32_t there = 0, coming = 0;
+  bool are_settled = true;
+  known_instance* least = nullptr;
+  // One that has just moved has no flows, and is where they are served best.
+  const auto worth = [this](const known_instance& of) {
+    return std::pair{of.row.generation > 0, flows_of(of.row.name)};
+  };
+  for (auto* each : by_class_[vnf_class.name]) {
+    auto& known = *each;
+    if (is_away(known.row.node, settings_.node_patience))
       continue;
     if (known.row.phase == instance_phase::starting || known.row.phase == instance_phase::replacing)
       ++coming;
-    if (!known.row.takes_flows())
+    // Of one that is to move and busy it is not known yet whether it stays.
+    const bool is_to_move = !known.row.next_node.empty();
+    if (!known.row.takes_flows() || (is_to_move && !known.is_busy && mano::is_drained_to_move(vnf_class)))
       continue;
     ++there;
-    if (known.row.is_scaled && (least == nullptr || flows_of(name) < flows_of(least->row.name)))
+    are_settled &= is_settled(known) && !(is_to_move && known.is_busy);
+    if (known.row.is_scaled && (least == nullptr || worth(known) < worth(*least)))
       least = &known;
   }
   const auto asked = wanted_.find(vnf_class.name);
   const auto wanted =
       std::min(std::max(asked == wanted_.end() ? 0 : asked->second, vnf_class.scale->min), vnf_class.scale->max);
-  if (there + coming < wanted)
-    return add_instance(vnf_class);
-  shortages_.erase(vnf_class.name);
   // One at a time, and none while another one is on its way.
-  if (there > wanted && coming == 0 && least != nullptr && !least->is_busy) {
+  if (there > wanted && coming == 0 && are_settled && least != nullptr && !least->is_busy) {
     auto row = least->row;
     row.phase = instance_phase::ending;
     least->is_busy = true;
     spdlog::info("class {}: {} instances are enough; {} ends", vnf_class.name, wanted, row.name);
     write(least->row.name, least->version, std::move(row));
   }
+  return wanted - std::min(wanted, there + coming);
 }
 
-void mano_actor::add_instance(const model::vnf_class& vnf_class) {
+/// In rounds, so that no class takes the room that is left from the others.
+void mano_actor::scale_out(const std::map<std::string, std::uint32_t>& missing) {
+  /// A class's in a second: more than its edges make, as a rule.
+  constexpr std::uint32_t most_rounds = 32;
   auto nodes = settings_.nodes;
   for (auto& node : nodes)
     node.is_up = !away_since_.contains(node.name);
-  std::vector<model::vnf_instance> rows;
-  rows.reserve(instances_.size());
+  mano::occupancy taken;
   for (const auto& [name, known] : instances_)
-    rows.push_back(known.row);
-  std::vector<model::vnf_class> classes;
-  classes.reserve(classes_.size());
-  for (const auto& [name, each] : classes_)
-    classes.push_back(each);
-  const auto* place = mano::place(vnf_class, nodes, rows, classes);
-  if (place == nullptr) {
-    shortages_[vnf_class.name] = "needs another instance, and no node has room for it";
-    return;
-  }
+    taken.add(known.row, find_class(known.row.vnf_class));
+  for (std::uint32_t round = 0; round < most_rounds; ++round)
+    for (const auto& [name, count] : missing) {
+      if (round >= count || shortages_.contains(name))
+        continue;
+      const auto& vnf_class = classes_.at(name);
+      if (const auto* place = taken.place(vnf_class, nodes))
+        taken.add(add_instance(vnf_class, *place), &vnf_class);
+      else
+        shortages_[name] = "needs another instance, and no node has room for it";
+    }
+}
+
+const model::vnf_instance& mano_actor::add_instance(const model::vnf_class& vnf_class, const mano::host_node& place) {
   model::vnf_instance row;
   for (std::uint32_t number = 1; row.name.empty(); ++number)
     if (auto name = vnf_class.name + "-" + std::to_string(number);
         !instances_.contains(name) && !settings_.reserved.contains(name))
       row.name = std::move(name);
   row.vnf_class = vnf_class.name;
-  row.node = place->name;
-  row.rloc = place->rloc;
+  row.node = place.name;
+  row.rloc = place.rloc;
   row.capacity = vnf_class.capacity;
   row.phase = instance_phase::starting;
   row.is_scaled = row.has_capacity_of_class = true;
@@ -91,6 +145,7 @@ void mano_actor::add_instance(const model::vnf_class& vnf_class) {
                          known->second.version = std::max(known->second.version, done->found->version);
                          settle(name, "");
                        });
+  return known.row;
 }
 
 } // namespace glocal::actors

@@ -40,10 +40,19 @@ const node_config& edge_named(const cluster_config& config, const std::string& n
 /// The ports that `instance` has there, or is about to have, are its own to take again.
 void require_ports(const node_config& edge, const std::string& instance, const model::vnf_class& of, catalogue now) {
   std::erase_if(now.instances, [&](const auto& each) { return each.name == instance; });
-  if (!mano::has_ports_for(of, host_node_of(edge), now.instances, now.classes))
+  if (!mano::occupancy{now.instances, now.classes}.has_ports_for(of, host_node_of(edge)))
     throw api_refusal{409, "edge '" + edge.name + "' is full: it has room for " +
                                std::to_string(edge.most_instances()) + " instances, " +
                                std::to_string(edge.most_memif_instances()) + " of them on memif; take another edge"};
+}
+
+/// An operator's instance is where the operator says, but the MANO would call off the move of one of its own.
+void require_resources(const node_config& edge, const model::vnf_instance& row, const model::vnf_class& of,
+                       catalogue now) {
+  std::erase_if(now.instances, [&](const auto& each) { return each.name == row.name; });
+  if (row.is_scaled && !mano::occupancy{now.instances, now.classes}.has_room_for(of, host_node_of(edge)))
+    throw api_refusal{409, "edge '" + edge.name + "' has too little left of its 'resources' for '" + row.name +
+                               "'; take another edge"};
 }
 
 void require_settled(const model::vnf_instance& row) {
@@ -109,7 +118,8 @@ public:
                        {"made_for_scale", each.is_scaled},
                        {"outdated", is_outdated(each, class_of(each, now))},
                        {"namespace", vnf_namespace(each.name, each.generation)}};
-      if (const auto status = seen.find(each.name); status != seen.end())
+      // Of one that is made anew the store still has the last word of the former.
+      if (const auto status = seen.find(each.name); status != seen.end() && each.phase != instance_phase::starting)
         row.update({{"healthy", status->second.healthy},
                     {"flows", status->second.flows},
                     {"packets", status->second.packets},
@@ -225,6 +235,7 @@ void add_instance_api(api_handlers& to, caf::actor_system& system, runtime::tran
         return;
       require_stand_in(row, *of, now);
       require_ports(edge, row.name, *of, now);
+      require_resources(edge, row, *of, now);
     });
   };
   to.post_call["vnf/end"] = [editor](const api_call& call) {
