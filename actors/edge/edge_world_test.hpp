@@ -71,7 +71,7 @@ public:
     return count;
   }
   dataplane::port_state state_of(dataplane::port_id id) const override {
-    const bool is_lost = devices != nullptr && ports.contains(id) && !devices->contains(ports.at(id));
+    const bool is_lost = has_device && ports.contains(id) && !has_device(ports.at(id));
     return is_lost ? dataplane::port_state::lost : dataplane::port_state::open;
   }
   void arm() override {}
@@ -90,9 +90,9 @@ public:
 
   bool is_busy = false;
   std::set<dataplane::port_id> missing_devices;
-  /// The device of each open port, and all devices that there are; null: none is ever lost.
+  /// The device of each open port, and whether one is there; unset: none is ever lost.
   std::map<dataplane::port_id, std::string> ports;
-  const std::set<std::string>* devices = nullptr;
+  std::function<bool(const std::string&)> has_device;
   /// `in` arms of functions that let nothing through, and edges that do not answer.
   std::set<dataplane::port_id> deaf;
   std::set<ip_address> deaf_rlocs;
@@ -110,9 +110,8 @@ public:
     if (broken.contains(instance.name))
       return unexpected{std::string{"no such image"}};
     running.insert(instance.name);
-    ++starts;
     started_vnf out;
-    out.in.device = out.out.device = instance.name;
+    out.in.device = out.out.device = devices[instance.name] = instance.name + "#" + std::to_string(++starts);
     return out;
   }
   std::vector<surviving_vnf> take_survivors() override { return std::exchange(survivors, {}); }
@@ -132,9 +131,14 @@ public:
   bool alive(const std::string& instance) const override {
     return running.contains(instance) && !dead.contains(instance);
   }
+  /// As in the kernel, one that is made anew is not the one that a former port was bound to.
+  [[nodiscard]] bool has_device(const std::string& device) const {
+    const auto instance = device.substr(0, device.find('#'));
+    return running.contains(instance) && devices.at(instance) == device;
+  }
 
   std::set<std::string> running, broken, dead;
-  std::map<std::string, std::string> states;
+  std::map<std::string, std::string> states, devices;
   std::vector<surviving_vnf> survivors;
   bool takes_state = true;
   std::size_t starts = 0;

@@ -19,7 +19,7 @@ namespace {
 
 /// Flows looked at each time.
 constexpr std::size_t page = 128;
-/// A page that is not filled has asked each slot: with eight edges that was most of what an idle store did.
+/// A page that is not filled has asked each slot: an idle store would get a request a second for each, from each edge.
 constexpr unsigned rests_after_all = 9;
 
 bool may_move(const model::vnf_instance& row, const std::string& from) {

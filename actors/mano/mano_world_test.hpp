@@ -45,7 +45,7 @@ struct mano_world {
     auto& edge = edges[name];
     edge.at = simulation.node(name);
     edge.client = make_client(edge.at);
-    edge.fast_path.devices = &edge.driver->running;
+    edge.fast_path.has_device = [&edge](const std::string& device) { return edge.driver->has_device(device); };
     const auto rloc = rloc_of(edges.size());
     const store::lease_id lease = 100 + edges.size();
     std::vector<runtime::child_spec> children;
