@@ -3,7 +3,7 @@
 //
 // instantiate: driver starts the function → the switch opens its arms → a monitor watches it → the answer says where it
 // is. Asking again for what runs is answered at once, so the MANO may repeat itself. Steps that block (the driver's)
-// are made by others (driver_calls.hpp).
+// run in detached actors (driver_calls.hpp).
 // terminate, when quiet: of an instance that has moved away or was drained. Its monitor ends at once, as the new place
 // has one; its ports go, and the answer comes, when nothing has passed them for `quiet_time`.
 // Orders about one instance do not overtake each other: while it is being started or ended the other is refused, and

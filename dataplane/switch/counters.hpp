@@ -42,7 +42,7 @@ struct check_counters {
   counter sent, answered;
   /// How many came back in all, and how long the latest took.
   counter answers, round_trip_ns;
-  /// Packets and bytes these checks put into the arms of a function, questions and answers: no load of anybody's.
+  /// What these checks put into a function's arms, and ARP and ND into the arm of this number: no load of anybody's.
   counter packets, bytes;
 };
 

@@ -78,6 +78,7 @@ def run(report, directory, options):
     in_host("dc0", "kill", "-CONT", pid)
     eventually(lambda: status_by_node()["dc0"].get("edge", {}).get("ready"), "dc0 is back", patience_s=60)
 
+    # A function that is slow to set up, so that starts overlap. The test waits for the instances, not for this.
     file.write_text(file.read_text().replace("setup: [", "setup: [sleep 1, "))
     glocal("vnf", "apply", file)
     check_flows(report, "and while all classes are upgraded", options.tenants)
