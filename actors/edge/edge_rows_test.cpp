@@ -456,6 +456,20 @@ TEST_CASE("a module erases the rows that the one before it has left, and none of
     w.pass(1s);
     replace();
   }
+  SECTION("of the last of many, none of which lived to look") {
+    const auto anew = [&] {
+      ++w.web.priority;
+      w.put(store::table::catalogue, model::keys::service("web"), model::encode(w.web));
+      w.pass(100ms);
+    };
+    for (int modules = 0; modules < 8; ++modules) {
+      anew();
+      w.tell(dataplane::flow_listed{0, w.end.forward, w.end.path});
+    }
+    w.raise(second);
+    REQUIRE(w.published(second));
+    anew();
+  }
   w.pass(2s);
   const auto row = [&] {
     return w.execute(store::get_op{store::table::flows, model::keys::flow(0, w.end.forward)}).found;
