@@ -12,9 +12,9 @@ using namespace dataplane;
 namespace {
 
 /// Of some lists only tuning finds a forest that is within the classifier's bounds.
-auto build_soon(std::span<const rule> rules, const std::stop_token& outdated) {
-  auto built = build_untuned_switch_rules(rules);
-  return built ? built : build_switch_rules(rules, outdated);
+auto build_soon(std::span<const rule> rules, const rules_to_compile& wanted) {
+  auto built = build_untuned_switch_rules(rules, wanted.abandoned);
+  return built ? built : build_switch_rules(rules, wanted.outdated, wanted.abandoned);
 }
 
 } // namespace
@@ -43,7 +43,9 @@ compiled_rules rule_compiler::compile(const rules_to_compile& wanted) {
       continue;
     }
     const auto wide = rules_by_packet(rules);
-    auto built = build_soon(rules, wanted.outdated), by_packet = build_soon(wide, wanted.outdated);
+    auto built = build_soon(rules, wanted), by_packet = build_soon(wide, wanted);
+    if (wanted.abandoned.stop_requested())
+      return {};
     if (!built || !by_packet)
       return {.refusal = std::string{to_string((built ? by_packet : built).error().what)}};
     const bool is_one_leaf = rules.size() <= forest_options{}.leaf_rules;
@@ -58,7 +60,7 @@ compiled_rules rule_compiler::tune(const std::stop_token& outdated) {
   for (auto& [tenant, each] : tenants_) {
     if (each.is_tuned || outdated.stop_requested())
       continue;
-    auto built = build_switch_rules(each.rules, outdated);
+    auto built = build_switch_rules(each.rules, outdated, outdated);
     each.is_tuned = !outdated.stop_requested();
     if (built && each.is_tuned) {
       each.classifier = std::move(*built);

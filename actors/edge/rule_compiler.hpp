@@ -23,8 +23,10 @@ namespace glocal::actors {
 /// They replace all former ones. A tenant whose rules are the same keeps its classifier.
 struct rules_to_compile {
   std::shared_ptr<const rules_by_tenant> all;
-  /// Others have come since.
+  /// Others have come since. What is begun is finished: else, while rules keep changing, none would be in force.
   std::stop_token outdated;
+  /// Nobody waits for the answer.
+  std::stop_token abandoned{};
 };
 /// Those that were compiled last.
 struct rules_to_tune {

@@ -22,7 +22,8 @@ struct compiling {
     return out;
   }
   /// So many services of tenants 0, 1, …
-  compiled_rules compile(const std::vector<std::uint16_t>& counts, std::stop_token outdated = {}) {
+  compiled_rules compile(const std::vector<std::uint16_t>& counts, std::stop_token outdated = {},
+                         std::stop_token abandoned = {}) {
     std::vector<service_binding> all;
     for (model::tenant_id tenant = 0; tenant < counts.size(); ++tenant)
       for (std::uint16_t port = 1; port <= counts[tenant]; ++port) {
@@ -32,7 +33,8 @@ struct compiling {
         match.source = *parse_prefix("10.1.0.0/24");
         match.destination_ports = {port, port};
       }
-    return ask(rules_to_compile{std::make_shared<const rules_by_tenant>(compile_rules(all)), std::move(outdated)});
+    return ask(rules_to_compile{std::make_shared<const rules_by_tenant>(compile_rules(all)), std::move(outdated),
+                                std::move(abandoned)});
   }
 };
 
@@ -66,6 +68,12 @@ TEST_CASE_METHOD(compiling, "no time goes into rules that are outdated") {
   CHECK(compile({9}).order);
   CHECK(!ask(rules_to_tune{stopped_token()}).order);
   CHECK(ask(rules_to_tune{}).order);
+}
+
+TEST_CASE_METHOD(compiling, "rules that nobody waits for are neither compiled nor refused") {
+  const auto answer = compile({9}, {}, stopped_token());
+  CHECK(!answer.order);
+  CHECK(answer.refusal.empty());
 }
 
 TEST_CASE("a service with another policy has the rules that it had, and they lead to its new module") {

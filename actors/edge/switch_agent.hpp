@@ -97,6 +97,7 @@ public:
   void on_exit() override {
     foretold_.clear();
     rules_outdated_.request_stop();
+    rules_abandoned_.request_stop();
   }
   [[nodiscard]] runtime::state_entries state_summary() const override;
 
@@ -241,7 +242,7 @@ private:
   /// What the compiler was given last, and whether the switch has yet to get it.
   std::shared_ptr<const rules_by_tenant> rules_;
   bool awaits_rules_ = false;
-  std::stop_source rules_outdated_;
+  std::stop_source rules_outdated_, rules_abandoned_;
   caf::actor compiler_;
   bool mappings_live_ = false, paths_live_ = false;
   /// Rows of visitors are being erased.

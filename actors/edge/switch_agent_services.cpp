@@ -43,7 +43,7 @@ void switch_agent::set_rules(rules_by_tenant rules) {
   std::exchange(rules_outdated_, {}).request_stop();
   const auto outdated = rules_outdated_.get_token();
   const auto ended = [](const caf::error&) {}; // and this ends with it
-  request(compiler_, caf::infinite, rules_to_compile{rules_, outdated})
+  request(compiler_, caf::infinite, rules_to_compile{rules_, outdated, rules_abandoned_.get_token()})
       .then(
           [this, outdated, ended](compiled_rules& first) {
             take_rules(first);

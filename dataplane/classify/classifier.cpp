@@ -79,6 +79,7 @@ std::string_view to_string(build_error::code code) noexcept {
            "ranges or priorities tells apart";
   case build_error::code::out_of_memory: return "there is not enough memory for the rules";
   case build_error::code::contradictory_rule: return "the rule contradicts itself";
+  case build_error::code::called_off: return "the build was called off";
   }
   return "unknown";
 }

@@ -68,7 +68,8 @@ struct build_error {
     too_many_shapes,
     too_many_lines,
     contradictory_rule,
-    out_of_memory
+    out_of_memory,
+    called_off
   };
 
   code what = code::contradictory_rule;

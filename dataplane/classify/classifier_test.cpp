@@ -413,6 +413,20 @@ TEST_CASE("want of memory is an answer") {
   CHECK(refused.error().what == build_error::code::out_of_memory);
 }
 
+TEST_CASE("a build that is called off fails, with options or without") {
+  std::vector<rule> rules;
+  for (std::uint32_t port = 1; port <= 100; ++port)
+    rules.push_back(make_rule("proto=tcp,dport=" + std::to_string(port), 1, port));
+  const std::stop_source source;
+  classifier_options options{.calls_off = source.get_token()};
+  if (GENERATE(false, true))
+    options.forest = forest_options{};
+  source.request_stop();
+  const auto built = forest_of(rules, options);
+  REQUIRE(!built);
+  CHECK(built.error().what == build_error::code::called_off);
+}
+
 TEST_CASE("rules of the common action are told apart by the way, and no others") {
   std::vector<rule> rules(200);
   std::vector<packed_v4> keys;

@@ -106,6 +106,8 @@ auto forest_builder<Words>::build_group(group rules, const path& at) -> subtree 
     return {};
   if (is_short(rules, at) || at.depth == max_depth)
     return make_leaf(rules);
+  if (calls_off_.stop_requested())
+    return fail(forest_error::called_off);
   plan how;
   if (divide(rules, at, how))
     return make_node(how, rules, at);

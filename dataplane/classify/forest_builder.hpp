@@ -13,6 +13,7 @@
 
 #include <memory>
 #include <span>
+#include <stop_token>
 #include <unordered_set>
 
 namespace glocal::dataplane {
@@ -47,7 +48,7 @@ struct forest_options {
 /// Leaves that several entries lead to, by their first slots, with the number of entries.
 using shared_leaves = std::unordered_map<std::uint32_t, std::uint32_t>;
 
-enum class forest_error : std::uint8_t { out_of_memory, too_many_shapes, too_many_lines };
+enum class forest_error : std::uint8_t { out_of_memory, too_many_shapes, too_many_lines, called_off };
 
 template <std::size_t Words>
 class forest_builder {
@@ -59,8 +60,9 @@ public:
   };
 
   forest_builder(slot_arena<Words>& arena, const template_table<Words>& templates, shape_table<Words>& shapes,
-                 const forest_options& options, shared_leaves* shared)
-      : arena_{arena}, templates_{templates}, shapes_{shapes}, options_{options}, shared_{shared} {}
+                 const forest_options& options, shared_leaves* shared, std::stop_token calls_off = {})
+      : arena_{arena}, templates_{templates}, shapes_{shapes}, options_{options}, shared_{shared}, calls_off_{std::move(
+                                                                                                       calls_off)} {}
 
   /// REQUIRES: rules[order[i]] are in rank order. On an error the slots taken are lost to the arena.
   [[nodiscard]] expected<subtree, forest_error> build(std::span<const packed_words<Words>> rules,
@@ -147,6 +149,7 @@ private:
   shape_table<Words>& shapes_;
   forest_options options_;
   shared_leaves* shared_;
+  std::stop_token calls_off_;
   std::span<const packed_words<Words>> rules_;
   std::unique_ptr<trial> trial_;
   std::optional<forest_error> failure_;

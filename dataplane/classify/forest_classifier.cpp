@@ -24,6 +24,7 @@ build_error::code code_of(forest_error error) noexcept {
   switch (error) {
   case forest_error::out_of_memory: return build_error::code::out_of_memory;
   case forest_error::too_many_shapes: return build_error::code::too_many_shapes;
+  case forest_error::called_off: return build_error::code::called_off;
   case forest_error::too_many_lines: break;
   }
   return build_error::code::too_many_lines;
@@ -127,8 +128,9 @@ std::optional<build_error> forest_classifier::grow(forest<Words>& into, packed_r
   priorities = {};
   if (options.sets_shadowed_aside)
     into.shadowed = take_shadowed<Words>(all, into.templates, order);
-  const auto refused = grow_forest<Words>(into, all, order, {outcomes(), rules_}, classes_.exact(), options.forest,
-                                          {options.max_rule_bytes, options.max_bytes, options.ends_tuning});
+  const auto refused =
+      grow_forest<Words>(into, all, order, {outcomes(), rules_}, classes_.exact(), options.forest,
+                         {options.max_rule_bytes, options.max_bytes, options.ends_tuning, options.calls_off});
   rules = {};
   return refused ? std::optional{build_error{code_of(refused->why), refused->rule}} : std::nullopt;
 }

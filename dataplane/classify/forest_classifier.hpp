@@ -40,6 +40,8 @@ struct classifier_options {
   bool sets_shadowed_aside = false;
   /// From then on the best options so far have to do.
   std::stop_token ends_tuning{};
+  /// The build fails at the next node that it would divide. One forest of 40,000 rules may take half a minute.
+  std::stop_token calls_off{};
 };
 
 class forest_classifier final : public classifier {

@@ -91,7 +91,7 @@ std::optional<forest_refusal> build(forest<Words>& out, std::span<const packed_w
   out.shapes = {};
   out.shared = {};
   out.options = options;
-  forest_builder<Words> builder{out.arena, out.templates, out.shapes, options, &out.shared};
+  forest_builder<Words> builder{out.arena, out.templates, out.shapes, options, &out.shared, limits.calls_off};
   if (!packets.empty())
     builder.build_for(packets);
   const auto built = builder.build(rules, order);

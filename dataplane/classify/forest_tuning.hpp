@@ -41,6 +41,8 @@ struct forest_limits {
   std::size_t max_bytes = 0;
   /// No further options are tried.
   std::stop_token ends_tuning{};
+  /// No further node is built.
+  std::stop_token calls_off{};
 };
 
 struct forest_refusal {

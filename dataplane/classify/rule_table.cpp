@@ -16,6 +16,7 @@ change_error::code code_of(forest_error error) noexcept {
   switch (error) {
   case forest_error::out_of_memory: return change_error::code::out_of_memory;
   case forest_error::too_many_shapes: return change_error::code::too_many_shapes;
+  case forest_error::called_off: // no change is
   case forest_error::too_many_lines: break;
   }
   return change_error::code::too_many_lines;

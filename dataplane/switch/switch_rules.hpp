@@ -14,19 +14,22 @@ namespace glocal::dataplane {
           .sets_shadowed_aside = true};
 }
 
-/// Cost: some ninety forests are tried, unless tuning is ended. @error as forest_classifier::build.
+/// Cost: some ninety forests are tried, unless tuning is ended; the tokens are those of classifier_options.
+/// @error as forest_classifier::build.
 [[nodiscard]] inline expected<std::shared_ptr<const forest_classifier>, build_error>
-build_switch_rules(std::span<const rule> rules, std::stop_token ends_tuning = {}) {
+build_switch_rules(std::span<const rule> rules, std::stop_token ends_tuning = {}, std::stop_token calls_off = {}) {
   auto options = switch_rule_options(rules.size());
   options.ends_tuning = std::move(ends_tuning);
+  options.calls_off = std::move(calls_off);
   return forest_classifier::build(rules, options);
 }
 
 /// The same answers, of one forest by default options. It may refuse what tuning finds a way for.
 [[nodiscard]] inline expected<std::shared_ptr<const forest_classifier>, build_error>
-build_untuned_switch_rules(std::span<const rule> rules) {
+build_untuned_switch_rules(std::span<const rule> rules, std::stop_token calls_off = {}) {
   auto options = switch_rule_options(rules.size());
   options.forest = forest_options{};
+  options.calls_off = std::move(calls_off);
   return forest_classifier::build(rules, options);
 }
 
