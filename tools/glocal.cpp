@@ -165,7 +165,7 @@ int main(int argc, char** argv) {
                 "  glocal chain explain 10.1.0.7:51514");
   add_cluster(sub, view.cluster);
   add_format(sub, view.format);
-  sub->add_option("FLOW", text, "part of its 5-tuple, as 'flow ls' shows it")->required();
+  sub->add_option("FLOW", text, "its 5-tuple, as 'flow ls' shows it; for a part of it all flows are read")->required();
   sub->callback([&] { result = chain_explain(view, text); });
 
   auto* flow =
@@ -176,10 +176,13 @@ int main(int argc, char** argv) {
   add_format(sub, view.format);
   sub->callback([&] { result = flow_list(view); });
   sub = command(*flow, "show", "Show the flows of an address or port, with their chains",
-                "  glocal flow show 10.1.0.7:51514\n  glocal flow show 203.0.113.9");
+                "  glocal flow show 10.1.0.7:51514\n  glocal flow show 203.0.113.9\n"
+                "  glocal flow show 'tcp 10.1.0.7:51514 > 203.0.113.9:80'");
   add_cluster(sub, view.cluster);
   add_format(sub, view.format);
-  sub->add_option("TEXT", text, "part of the 5-tuple, as 'flow ls' shows it")->required();
+  sub->add_option("TEXT", text,
+                  "part of the 5-tuple, as 'flow ls' shows it; a whole one is found without reading all flows")
+      ->required();
   sub->callback([&] { result = flow_show(view, text); });
 
   actor_options looking;

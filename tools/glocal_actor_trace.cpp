@@ -63,7 +63,8 @@ public:
   /// What came since the last look, in the order of time.
   std::vector<json> look() {
     std::vector<json> out;
-    for (const auto& [node, said] : ask_each("/read")) {
+    for (const auto& said : ask_each("/read")) {
+      const auto& node = said.node;
       if (!said.error.empty()) {
         // 404 after a stop of this process that was longer than the node's patience.
         complain("node " + node + ": " + said.error);
@@ -114,12 +115,11 @@ public:
   }
 
 private:
-  std::map<std::string, answer> ask_each(const std::string& what) {
-    // Each node has an id of its own, so each is asked by itself; a read takes a millisecond.
-    std::map<std::string, answer> out;
+  std::vector<answer> ask_each(const std::string& what) {
+    std::map<std::string, json> bodies;
     for (const auto& [node, id] : running_)
-      out[node] = ask_nodes(state_, {node}, actor_trace_path + what, json{{"id", id}}.dump())[0];
-    return out;
+      bodies[node] = {{"id", id}};
+    return tell_each(state_, actor_trace_path + what, bodies);
   }
 
   int nobody_meant(const std::vector<std::string>& nodes) const {

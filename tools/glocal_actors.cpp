@@ -2,7 +2,6 @@
 
 #include "base/log.hpp"
 #include "node/config_report.hpp"
-#include "node/launcher/node_client.hpp"
 #include "tools/actors_view.hpp"
 #include "tools/glocal_answers.hpp"
 #include "tools/glocal_clusters.hpp"
@@ -20,10 +19,7 @@
 namespace glocal::cli {
 namespace {
 
-using namespace std::chrono_literals;
 using nlohmann::json;
-
-constexpr auto metrics_timeout = 3s;
 
 struct sample {
   actor_rows rows;
@@ -210,16 +206,19 @@ int metrics(const std::string& cluster, const std::string& node) {
   const auto nodes = nodes_meant(*found.state, node);
   if (!nodes)
     return no_match;
+  std::vector<std::string> texts(nodes->size());
+  const auto answers = ask_nodes(*found.state, *nodes, "/metrics", [&](std::size_t index, const std::string& text) {
+    texts[index] = text;
+    return true;
+  });
   std::size_t reached = 0;
-  for (const auto& one : *nodes) {
-    const auto text = node::ask_node(address_of(*found.state, one), "/metrics", metrics_timeout);
-    if (text) {
-      std::cout << *text;
+  for (std::size_t i = 0; i < answers.size(); ++i)
+    if (answers[i].is_given()) {
+      std::cout << texts[i];
       ++reached;
     } else {
-      complain("node " + one + ": " + text.error().message);
+      complain("node " + answers[i].node + ": " + answers[i].error);
     }
-  }
   return reached == nodes->size() ? done : reached == 0 ? unreachable : partial;
 }
 

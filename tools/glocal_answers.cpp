@@ -5,6 +5,7 @@
 #include "tools/glocal_clusters.hpp"
 
 #include <algorithm>
+#include <atomic>
 #include <cctype>
 #include <cstdio>
 #include <future>
@@ -21,19 +22,25 @@ using nlohmann::json;
 namespace {
 
 constexpr auto watch_interval = 1s, paging_told_every = 3s;
-constexpr std::size_t most_at_once = 32;
+/// Nodes of this machine share its processors, and those that are asked for the same do all the work but one in vain.
+constexpr std::size_t few_at_once = 32;
+/// Nodes elsewhere are waited for. A quarter of the files that a process may open, as a rule.
+constexpr std::size_t many_at_once = 256;
 
-template <class Read>
+/// @param body_for the body of a POST, by the node's index; empty: GET.
+template <class Body, class Read>
 std::vector<answer> ask_each(const node::cluster_state& state, const std::vector<std::string>& nodes,
-                             const std::string& target, const std::string& post_body, std::chrono::milliseconds timeout,
+                             const std::string& target, std::chrono::milliseconds timeout, Body&& body_for,
                              Read&& read) {
   std::vector<answer> out(nodes.size());
-  const auto ask = [&](std::size_t index) {
+  side_by_side(nodes.size(), state.addresses.empty() ? few_at_once : many_at_once, [&](std::size_t index) {
     auto& into = out[index];
     into.node = nodes[index];
     const auto where = address_of(state, into.node);
+    const std::string body = body_for(index);
     const auto said =
-        post_body.empty() ? node::ask_node(where, target, timeout) : node::tell_node(where, target, post_body, timeout);
+        body.empty() ? node::ask_node(where, target, timeout) : node::tell_node(where, target, body, timeout);
+    into.came = std::chrono::steady_clock::now();
     if (said) {
       into.reachable = read(into, index, *said);
       if (!into.reachable)
@@ -43,18 +50,33 @@ std::vector<answer> ask_each(const node::cluster_state& state, const std::vector
       into.status = said.error().status;
       into.error = said.error().message;
     }
-  };
-  for (std::size_t begin = 0; begin < out.size(); begin += most_at_once) {
-    std::vector<std::future<void>> running;
-    for (auto index = begin; index < std::min(out.size(), begin + most_at_once); ++index)
-      running.push_back(std::async(std::launch::async, ask, index));
-    for (auto& one : running)
-      one.get();
-  }
+  });
   return out;
 }
 
+bool read_object(answer& into, std::size_t, const std::string& text) {
+  auto body = json::parse(text, nullptr, false);
+  const bool is_object = body.is_object();
+  if (is_object)
+    into.body = std::move(body);
+  return is_object;
+}
+
 } // namespace
+
+void side_by_side(std::size_t count, std::size_t threads, const std::function<void(std::size_t)>& work) {
+  std::atomic<std::size_t> next = 0;
+  const auto take_turns = [&] {
+    for (auto index = next++; index < count; index = next++)
+      work(index);
+  };
+  // Either way: where the system has no more threads, get() runs what is left.
+  std::vector<std::future<void>> running;
+  while (running.size() < std::min(count, threads))
+    running.push_back(std::async(std::launch::async | std::launch::deferred, take_turns));
+  for (auto& one : running)
+    one.get();
+}
 
 std::vector<answer> ask_all(const node::cluster_state& state, const std::string& target) {
   return ask_nodes(state, state.nodes, target);
@@ -63,28 +85,32 @@ std::vector<answer> ask_all(const node::cluster_state& state, const std::string&
 std::vector<answer> ask_nodes(const node::cluster_state& state, const std::vector<std::string>& nodes,
                               const std::string& target, const std::string& post_body,
                               std::chrono::milliseconds timeout) {
-  auto out = ask_each(state, nodes, target, post_body, timeout, [](answer& into, std::size_t, const std::string& text) {
-    into.body = json::parse(text, nullptr, false);
-    return into.body.is_object();
-  });
-  for (auto& one : out)
-    if (!one.body.is_object())
-      one.body = json::object();
-  return out;
+  return ask_each(
+      state, nodes, target, timeout, [&](std::size_t) { return post_body; }, read_object);
+}
+
+std::vector<answer> tell_each(const node::cluster_state& state, const std::string& target,
+                              const std::map<std::string, json>& bodies) {
+  std::vector<std::string> nodes;
+  std::ranges::transform(bodies, std::back_inserter(nodes), [](const auto& each) { return each.first; });
+  return ask_each(
+      state, nodes, target, answer_patience, [&](std::size_t index) { return bodies.at(nodes[index]).dump(); },
+      read_object);
 }
 
 std::vector<answer> ask_nodes(const node::cluster_state& state, const std::vector<std::string>& nodes,
                               const std::string& target,
                               const std::function<bool(std::size_t, const std::string&)>& read) {
-  return ask_each(state, nodes, target, {}, answer_patience,
-                  [&](answer&, std::size_t index, const std::string& text) { return read(index, text); });
+  return ask_each(
+      state, nodes, target, answer_patience, [](std::size_t) { return std::string{}; },
+      [&](answer&, std::size_t index, const std::string& text) { return read(index, text); });
 }
 
 answer ask_any(const node::cluster_state& state, const std::vector<std::string>& nodes, const std::string& target,
                std::chrono::milliseconds timeout) {
   answer out;
   for (auto next = nodes.begin(); next != nodes.end() && !out.is_given();) {
-    const auto at_once = next == nodes.begin() ? 1 : std::min<std::ptrdiff_t>(most_at_once, nodes.end() - next);
+    const auto at_once = next == nodes.begin() ? 1 : std::min<std::ptrdiff_t>(few_at_once, nodes.end() - next);
     for (auto& one : ask_nodes(state, {next, next + at_once}, target, {}, timeout))
       if (out.node.empty() || std::pair{one.is_given(), one.reachable} > std::pair{out.is_given(), out.reachable})
         out = std::move(one);

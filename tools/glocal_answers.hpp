@@ -7,6 +7,7 @@
 
 #include <chrono>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -17,16 +18,20 @@ namespace glocal::cli {
 /// What one node said.
 struct answer {
   std::string node;
-  nlohmann::json body;
+  nlohmann::json body = nlohmann::json::object();
   bool reachable = false;
   /// HTTP status of a refusal; 0 when there is none.
   int status = 0;
   std::string error;
+  std::chrono::steady_clock::time_point came;
 
   [[nodiscard]] bool is_given() const noexcept { return reachable && status == 0; }
 };
 
 inline constexpr std::chrono::seconds answer_patience{3};
+
+/// `work(0)` to `work(count - 1)`. Each thread takes the next when it is done: one that waits holds up no other.
+void side_by_side(std::size_t count, std::size_t threads, const std::function<void(std::size_t)>& work);
 
 /// Asks all nodes, some at once, in the order of the cluster file. A refusal (this role has no such page) is an empty
 /// answer of a reachable node.
@@ -35,6 +40,10 @@ inline constexpr std::chrono::seconds answer_patience{3};
 [[nodiscard]] std::vector<answer> ask_nodes(const node::cluster_state& state, const std::vector<std::string>& nodes,
                                             const std::string& target, const std::string& post_body = {},
                                             std::chrono::milliseconds timeout = answer_patience);
+
+/// The same by POST, with a body of its own for each node; in the order of their names.
+[[nodiscard]] std::vector<answer> tell_each(const node::cluster_state& state, const std::string& target,
+                                            const std::map<std::string, nlohmann::json>& bodies);
 
 /// The same by GET, where `read` takes each answer's text: for large ones, which become no JSON values. Called on any
 /// thread, once for each node that answered, with its index; false when the text is not what it should be.

@@ -2,13 +2,16 @@
 
 #include "tools/glocal_flows.hpp"
 
+#include "base/net.hpp"
 #include "tools/glocal_answers.hpp"
 #include "tools/glocal_clusters.hpp"
 #include "tools/glocal_table.hpp"
 
 #include <algorithm>
 #include <iostream>
+#include <iterator>
 #include <map>
+#include <set>
 
 namespace glocal::cli {
 
@@ -18,6 +21,8 @@ namespace {
 
 /// They take 1 KB each until they are printed.
 constexpr std::size_t most_listed = 250'000;
+/// Of up to eight digits, in a target of 8 KiB at most.
+constexpr std::size_t tenants_together = 500;
 
 std::string arrows(const json& instances) {
   std::string out;
@@ -57,6 +62,25 @@ listing list_of(const node::cluster_state& state, const char* name, const char* 
   return out;
 }
 
+listing look_up(const node::cluster_state& state, const five_tuple& tuple) {
+  std::set<json> tenants;
+  listing out{json::array(), read_pages(state, "/api/v1/paths", [&](const json& page) {
+                for (const auto& path : list(at(page, {"paths"})))
+                  tenants.insert(at(path, {"tenant"}));
+                return true;
+              })};
+  for (auto next = tenants.begin(); next != tenants.end() && out.code == done;) {
+    auto target = "/api/v1/flows?tuple=" + query_value(to_string(tuple)) + "&tenants=";
+    for (std::size_t named = 0; named < tenants_together && next != tenants.end(); ++named)
+      target += (named == 0 ? "" : ",") + cell(*next++);
+    out.code = read_pages(state, target, [&](const json& page) {
+      std::ranges::copy(list(at(page, {"flows"})), std::back_inserter(out.records));
+      return true;
+    });
+  }
+  return out;
+}
+
 bool any(const json&) {
   return true;
 }
@@ -71,8 +95,10 @@ listing list_flows(const node::cluster_state& state, const record_filter& is_wan
   return list_of(state, "flows", "tuple", is_wanted);
 }
 
-record_filter with_in_tuple(const std::string& text) {
-  return [text](const json& flow) { return cell(at(flow, {"tuple"})).find(text) != std::string::npos; };
+listing find_flows(const node::cluster_state& state, const std::string& text) {
+  if (const auto tuple = parse_five_tuple(text); tuple && (tuple->source_port == 0) == (tuple->destination_port == 0))
+    return look_up(state, *tuple);
+  return list_flows(state, [&](const json& flow) { return cell(at(flow, {"tuple"})).find(text) != std::string::npos; });
 }
 
 int chain_list(const view_options& options) {
@@ -136,7 +162,7 @@ int flow_show(const view_options& options, const std::string& text) {
   const auto found = find_running(options.cluster);
   if (!found.state)
     return found.code;
-  const auto flows = list_flows(*found.state, with_in_tuple(text));
+  const auto flows = find_flows(*found.state, text);
   auto code = flows.code;
   if (code == unreachable)
     return code;

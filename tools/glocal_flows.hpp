@@ -21,6 +21,8 @@ using record_filter = std::function<bool(const nlohmann::json&)>;
 /// Cost: a read of the whole table.
 [[nodiscard]] listing list_paths(const node::cluster_state& state, const record_filter& is_wanted);
 [[nodiscard]] listing list_flows(const node::cluster_state& state, const record_filter& is_wanted);
-[[nodiscard]] record_filter with_in_tuple(const std::string& text);
+/// Those with `text` in their tuples. A whole tuple is looked up, in either direction and for each tenant that has a
+/// path: table flows is not read for it.
+[[nodiscard]] listing find_flows(const node::cluster_state& state, const std::string& text);
 
 } // namespace glocal::cli

@@ -23,9 +23,12 @@ namespace {
 using namespace std::chrono_literals;
 using nlohmann::json;
 
-/// Between two looks at the nodes. A packet without a new step over two of them is taken to be at its end.
+/// Between two looks at the nodes.
 constexpr auto poll_interval = 200ms;
+/// A packet is taken to be at its end when all nodes, asked so long after its last step came, have no other.
 constexpr auto settle_time = 450ms;
+/// Of one answer; a node gives no more.
+constexpr std::size_t page_steps = 1000;
 /// A switch that ends a trace by time needs no more.
 constexpr auto end_patience = 3s;
 
@@ -52,6 +55,10 @@ bool refused(const std::vector<answer>& answers) {
   return false;
 }
 
+bool lacks_port(const std::string& refusal) {
+  return refusal.find("no port") != std::string::npos;
+}
+
 bool is_edge(const answer& one) {
   return one.reachable && at(one.body, {"edge"}) == json(true);
 }
@@ -62,7 +69,7 @@ public:
   live_trace(const trace_options& options, const node::cluster_state& state) : options_{options}, state_{state} {}
 
   /// Everywhere a cursor, at `nodes` a session. Anything but `done`: it could not be started, and nothing runs.
-  int start(const std::vector<std::string>& nodes, const filter_text& filter) {
+  int start(std::vector<std::string> nodes, const filter_text& filter) {
     const auto cursors = ask_nodes(state_, state_.nodes, "/api/v1/trace/read", json{{"most", 0}}.dump());
     code_ = code_of(cursors);
     for (const auto& one : cursors)
@@ -88,14 +95,16 @@ public:
       body["tenant"] = *filter.tenant;
     // A port is one edge's: where there is none of that name nothing is traced.
     std::string last_refusal;
+    // Sessions would end while those are waited for that have not answered just now.
+    std::erase_if(nodes, [this](const auto& node) { return !cursors_.contains(node); });
     const auto answers = ask_nodes(state_, nodes, "/api/v1/trace/start", body.dump());
     for (const auto& one : answers) {
       if (is_edge(one))
         sessions_[one.node] = number(at(one.body, {"session"}));
-      else if (one.reachable && !one.error.empty())
+      else if (one.reachable && !one.error.empty() && (last_refusal.empty() || lacks_port(last_refusal)))
         last_refusal = "node " + one.node + ": " + one.error;
     }
-    const bool may_lack_port = !filter.port.empty() && last_refusal.find("no port") != std::string::npos;
+    const bool may_lack_port = !filter.port.empty() && lacks_port(last_refusal);
     if (!last_refusal.empty() && !(may_lack_port && !sessions_.empty())) {
       complain(last_refusal);
       stop();
@@ -184,17 +193,17 @@ private:
 
   void read() {
     running_ = 0;
-    std::vector<std::string> nodes;
-    for (const auto& [node, cursor] : cursors_)
-      nodes.push_back(node);
-    // Each node has a cursor of its own.
-    for (const auto& node : nodes) {
-      const auto session = sessions_.find(node);
-      json body{{"after", cursors_[node]}};
-      if (session != sessions_.end())
+    std::map<std::string, json> bodies;
+    for (const auto& [node, cursor] : cursors_) {
+      auto& body = bodies[node] = {{"after", cursor}, {"most", page_steps}};
+      if (const auto session = sessions_.find(node); session != sessions_.end())
         body["session"] = session->second;
-      const auto answers = ask_nodes(state_, {node}, "/api/v1/trace/read", body.dump());
-      const auto& one = answers.front();
+    }
+    const auto began = clock::now();
+    bool has_more = false;
+    for (const auto& one : tell_each(state_, "/api/v1/trace/read", bodies)) {
+      const auto& node = one.node;
+      const auto session = sessions_.find(node);
       if (!is_edge(one)) {
         if (code_ == done && !was_interrupted())
           complain("node " + node + " does not answer any more: " + one.error);
@@ -203,6 +212,7 @@ private:
         continue;
       }
       take(one.body, node);
+      has_more |= list(at(one.body, {"steps"})).size() >= page_steps;
       if (session == sessions_.end())
         continue;
       if (number(at(one.body, {"session", "id"})) != session->second) {
@@ -215,6 +225,8 @@ private:
           ended_because_ = cell(at(one.body, {"session", "ended_because"}));
       }
     }
+    if (!has_more)
+      read_until_ = began;
   }
 
   void take(const json& page, const std::string& node) {
@@ -253,10 +265,9 @@ private:
 
   /// Prints packets that are at their end, the first met first. @return packets printed so far.
   std::size_t settle(bool all) {
-    const auto now = clock::now();
     std::vector<json> ready;
     for (auto& [trace, packet] : seen_) {
-      if (packet.is_printed || !counts(packet.steps) || (!all && now - packet.last < settle_time))
+      if (packet.is_printed || !counts(packet.steps) || (!all && read_until_ - packet.last < settle_time))
         continue;
       packet.is_printed = true;
       auto steps = packet.steps;
@@ -285,8 +296,10 @@ private:
   }
 
   void stop() {
+    std::map<std::string, json> bodies;
     for (const auto& [node, session] : sessions_)
-      (void)ask_nodes(state_, {node}, "/api/v1/trace/stop", json{{"session", session}}.dump());
+      bodies[node] = {{"session", session}};
+    (void)tell_each(state_, "/api/v1/trace/stop", bodies);
   }
 
   struct packet {
@@ -302,6 +315,8 @@ private:
   /// Counters of edges: before the trace, and since it began.
   std::map<std::string, std::uint64_t> lost_before_, refused_before_, lost_, refused_;
   std::map<std::string, packet> seen_;
+  /// No node has an earlier step that was not read.
+  clock::time_point read_until_;
   std::set<std::string> boots_;
   json packets_ = json::array();
   std::size_t running_ = 0, printed_ = 0;

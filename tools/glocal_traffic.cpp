@@ -36,19 +36,18 @@ std::string like(const std::string& tuple) {
 }
 
 int top_once(const top_options& options, const node::cluster_state& state) {
-  const auto began = std::chrono::steady_clock::now();
   const auto before = ask_all(state, "/api/v1/traffic");
   std::this_thread::sleep_for(std::chrono::duration<double>{options.sample_s});
   const auto after = ask_all(state, "/api/v1/traffic");
-  const auto seconds = std::chrono::duration<double>(std::chrono::steady_clock::now() - began).count();
   std::vector<traffic_sample> samples;
   for (std::size_t i = 0; i < after.size(); ++i)
     // One that did not answer the first time would show all it ever did as of now.
     if (before[i].reachable && after[i].reachable)
-      samples.push_back({after[i].node, before[i].body, after[i].body});
+      samples.push_back({after[i].node, before[i].body, after[i].body,
+                         std::chrono::duration<double>{after[i].came - before[i].came}.count()});
   const traffic_context context{said_by_any(state, "catalogue"), said_by_any(state, "instances"),
                                 said_by_any(state, "links")};
-  const auto summary = traffic_summary(samples, context, seconds);
+  const auto summary = traffic_summary(samples, context);
   clear_screen(options.view);
   if (options.view.format == output::json)
     std::cout << dump(summary, options.view.watch);
@@ -70,7 +69,7 @@ int chain_explain(const view_options& options, const std::string& text) {
   const auto found = find_running(options.cluster);
   if (!found.state)
     return found.code;
-  const auto flows = list_flows(*found.state, with_in_tuple(text));
+  const auto flows = find_flows(*found.state, text);
   if (flows.code == unreachable)
     return flows.code;
   if (flows.records.size() > 1) {

@@ -26,7 +26,9 @@ std::string text(const json& value) {
 }
 
 struct totals {
-  double flows = 0, new_flows = 0, packets = 0, bytes = 0;
+  double flows = 0;
+  /// A second.
+  double new_flows = 0, packets = 0, bytes = 0;
   /// Microseconds along the chain times flows, and those flows.
   double latency = 0, measured = 0;
   double decision_p50 = 0, decision_p99 = 0;
@@ -36,11 +38,11 @@ struct totals {
     latency += more.latency, measured += more.measured;
     decision_p50 = std::max(decision_p50, more.decision_p50), decision_p99 = std::max(decision_p99, more.decision_p99);
   }
-  [[nodiscard]] json to_json(double seconds) const {
+  [[nodiscard]] json to_json() const {
     return {{"flows", flows},
-            {"flows_per_s", new_flows / seconds},
-            {"packets_per_s", packets / seconds},
-            {"bytes_per_s", bytes / seconds},
+            {"flows_per_s", new_flows},
+            {"packets_per_s", packets},
+            {"bytes_per_s", bytes},
             {"latency_us", measured > 0 ? json(latency / measured) : json{}},
             {"decision_p50_us", decision_p50},
             {"decision_p99_us", decision_p99}};
@@ -107,7 +109,7 @@ std::string scaled(const json& value) {
 
 } // namespace
 
-json traffic_summary(const std::vector<traffic_sample>& samples, const traffic_context& context, double seconds) {
+json traffic_summary(const std::vector<traffic_sample>& samples, const traffic_context& context) {
   const chain_ruler ruler{context};
   std::map<std::string, json> tenants;
   for (const auto& service : list(at(context.catalogue, {"services"})))
@@ -120,10 +122,11 @@ json traffic_summary(const std::vector<traffic_sample>& samples, const traffic_c
       before[text(at(path, {"service"})) + '/' + text(at(path, {"path"}))] = &path;
     for (const auto& path : list(at(sample.after, {"paths"}))) {
       const auto known = before.find(text(at(path, {"service"})) + '/' + text(at(path, {"path"})));
-      const auto since = [&](const char* key) {
-        return number(at(path, {key})) - (known == before.end() ? 0 : number(at(*known->second, {key})));
+      const auto rate = [&](const char* key) {
+        const auto now = number(at(path, {key})), then = known == before.end() ? 0 : number(at(*known->second, {key}));
+        return (now >= then ? now - then : now) / sample.seconds; // an edge that starts again counts from 0
       };
-      totals of{number(at(path, {"flows"})), since("flows_total"), since("packets"), since("bytes")};
+      totals of{number(at(path, {"flows"})), rate("flows_total"), rate("packets"), rate("bytes")};
       if (const auto length = ruler.length(sample.node, text(at(path, {"chain"}))); length && of.flows > 0)
         of.latency = *length * of.flows, of.measured = of.flows;
       services[text(at(path, {"service"}))].add(of);
@@ -146,14 +149,14 @@ json traffic_summary(const std::vector<traffic_sample>& samples, const traffic_c
   json out{{"services", json::array()}, {"tenants", json::array()}, {"talkers", json::array()}};
   std::map<json, totals> by_tenant;
   for (const auto& [name, sums] : services) {
-    auto row = sums.to_json(seconds);
+    auto row = sums.to_json();
     row["service"] = name;
     row["tenant"] = tenants[name];
     by_tenant[tenants[name]].add(sums);
     out["services"].push_back(std::move(row));
   }
   for (const auto& [tenant, sums] : by_tenant) {
-    auto row = sums.to_json(seconds);
+    auto row = sums.to_json();
     row["tenant"] = tenant;
     out["tenants"].push_back(std::move(row));
   }

@@ -15,6 +15,8 @@ struct traffic_sample {
   std::string node;
   /// As GET /api/v1/traffic answers.
   nlohmann::json before, after;
+  /// Between the two.
+  double seconds = 1;
 };
 
 /// What the numbers are of: answers of GET /api/v1/catalogue, instances and links.
@@ -24,8 +26,8 @@ struct traffic_context {
 
 /// {"services": [...], "tenants": [...], "talkers": [...]}, the busiest first. `latency_us` is the way along the chain
 /// from the edge that decided, one way, as links are measured now, by flows; null while it is not known.
-[[nodiscard]] nlohmann::json traffic_summary(const std::vector<traffic_sample>& samples, const traffic_context& context,
-                                             double seconds);
+[[nodiscard]] nlohmann::json traffic_summary(const std::vector<traffic_sample>& samples,
+                                             const traffic_context& context);
 
 /// As tables. @param rows talkers to show.
 [[nodiscard]] std::string traffic_tables(const nlohmann::json& summary, std::size_t rows);

@@ -29,15 +29,17 @@ TEST_CASE("edges' traffic adds up by service and tenant, as rates between two lo
        {{"paths", {path("web", "fw-1 > opt-1", 3, 14, 300, 5000), path("mail", "fw-1", 1, 1, 10, 100)}},
         {"decisions", {{{"service", "web"}, {"p50_us", 200}, {"p99_us", 900}}}},
         {"talkers",
-         {{{"service", "web"}, {"tenant", 0}, {"source", "10.1.0.7"}, {"bytes", 10}, {"packets", 1}, {"flows", 1}}}}}},
+         {{{"service", "web"}, {"tenant", 0}, {"source", "10.1.0.7"}, {"bytes", 10}, {"packets", 1}, {"flows", 1}}}}},
+       2},
       {"b",
        {{"paths", json::array()}},
        {{"paths", {path("web", "fw-1", 1, 1, 0, 0)}},
         {"talkers",
          {{{"service", "web"}, {"tenant", 0}, {"source", "10.1.0.7"}, {"bytes", 30}, {"packets", 1}, {"flows", 1}},
-          {{"service", "web"}, {"tenant", 0}, {"source", "10.1.0.8"}, {"bytes", 20}, {"packets", 9}, {"flows", 2}}}}}},
+          {{"service", "web"}, {"tenant", 0}, {"source", "10.1.0.8"}, {"bytes", 20}, {"packets", 9}, {"flows", 2}}}}},
+       2},
   };
-  const auto summary = traffic_summary(samples, context(), 2);
+  const auto summary = traffic_summary(samples, context());
   const auto& web = summary["services"][0];
   CHECK(web["service"] == "web");
   CHECK(web["flows"] == 4);
@@ -55,8 +57,15 @@ TEST_CASE("edges' traffic adds up by service and tenant, as rates between two lo
   CHECK(tables.find("10.1.0.8") == std::string::npos);
 }
 
+TEST_CASE("each edge's rates are over the time between its own answers, also when it has started again") {
+  const auto having = [](int packets) { return json{{"paths", {path("web", "fw-1", 1, 1, packets, 0)}}}; };
+  const std::vector<traffic_sample> samples{
+      {"a", having(100), having(500), 4}, {"b", having(100), having(120), 1}, {"c", having(9000), having(6), 2}};
+  CHECK(traffic_summary(samples, context())["services"][0]["packets_per_s"] == 100 + 20 + 3);
+}
+
 TEST_CASE("a chain of which a link is not measured has no latency, and nothing is no traffic") {
   const std::vector<traffic_sample> samples{{"c", {}, {{"paths", {path("web", "fw-1", 1, 1, 1, 1)}}}}};
-  CHECK(traffic_summary(samples, context(), 1)["services"][0]["latency_us"].is_null());
-  CHECK(traffic_tables(traffic_summary({}, {}, 1), 5).empty());
+  CHECK(traffic_summary(samples, context())["services"][0]["latency_us"].is_null());
+  CHECK(traffic_tables(traffic_summary({}, {}), 5).empty());
 }

@@ -11,6 +11,7 @@
 #include "node/daemon/store_api.hpp"
 #include "node/daemon/store_caller.hpp"
 #include "node/daemon/store_report.hpp"
+#include "node/daemon/store_requests.hpp"
 #include "node/daemon/traffic.hpp"
 #include "runtime/supervisor.hpp"
 #include "runtime/system.hpp"
@@ -19,6 +20,7 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <charconv>
 #include <stdexcept>
 
 namespace glocal::node {
@@ -33,6 +35,7 @@ constexpr auto mapping_write_time = 5s;
 constexpr auto stats_timeout = 1s;
 /// How long a busy actor may keep the status waiting.
 constexpr auto refresh_patience = 250ms;
+constexpr std::size_t most_tenants_asked = 1000;
 
 runtime::transport_stats peer_stats(caf::actor_system& system, const runtime::transport& transport) {
   runtime::transport_stats stats;
@@ -56,12 +59,41 @@ json flows_json(const std::vector<store::entry>& entries) {
   return {{"flows", flows}};
 }
 
+/// Of `?tuple=…&tenants=0,7`.
+api_answer look_up_flows(const store_caller& caller, dataplane::flow_projection by, api_query query) {
+  const auto tuple = parse_five_tuple(query.extract("tuple").mapped());
+  if (!tuple)
+    throw api_refusal{400, "'tuple' is to be as in 'tcp 10.1.0.7:51514 > 203.0.113.9:80'"};
+  const auto tenants = query.try_emplace("tenants", "0").first->second;
+  if (query.size() > 1)
+    throw api_refusal{400, "with 'tuple' there is only 'tenants'"};
+  store::batch operations;
+  for (const char *next = tenants.data(), *end = next + tenants.size();; ++next) {
+    model::tenant_id tenant = 0;
+    const auto [behind, failure] = std::from_chars(next, end, tenant);
+    if (failure != std::errc{} || (behind != end && *behind != ',') || operations.size() == most_tenants_asked)
+      throw api_refusal{400, "'tenants' is to be as in '0,7', and " + std::to_string(most_tenants_asked) + " at most"};
+    operations.push_back(store::get_op{store::table::flows, model::keys::flow(tenant, dataplane::project(by, *tuple))});
+    if ((next = behind) == end)
+      break;
+  }
+  auto reply = caller.execute(std::move(operations), store_manner{}.within);
+  if (!reply)
+    return answer_of(reply.error());
+  std::vector<store::entry> found;
+  for (auto& result : *reply)
+    if (result.found)
+      found.push_back(std::move(*result.found));
+  return {200, flows_json(found).dump(-1, ' ', false, json::error_handler_t::replace)};
+}
+
 json paths_json(const std::vector<store::entry>& entries) {
   json paths = json::array();
   for (const auto& entry : entries)
     if (const auto path = model::decode<model::service_path>(entry.value))
       paths.push_back({{"id", model::keys::path(path->id)},
                        {"service", path->service},
+                       {"tenant", path->tenant},
                        {"instances", path->instances},
                        {"version", entry.version}});
   return {{"paths", paths}};
@@ -171,7 +203,7 @@ json change_log(const json& body) {
 } // namespace
 
 api_handlers make_api(caf::actor_system& system, runtime::transport transport, status_sources sources,
-                      store::slot_id slot_count) {
+                      store::slot_id slot_count, dataplane::flow_projection flow_key) {
   const auto shared = std::make_shared<const status_sources>(std::move(sources));
   const auto via = std::make_shared<const runtime::transport>(std::move(transport));
   const store_caller caller{system, *via};
@@ -195,7 +227,10 @@ api_handlers make_api(caf::actor_system& system, runtime::transport transport, s
                           shared->store_is_etcd ? shared->store_register : std::string{}, records());
     };
   out.get_call = {
-      {"flows", page_by_page(caller, store::table::flows, flows_json)},
+      {"flows",
+       [caller, flow_key, page = page_by_page(caller, store::table::flows, flows_json)](const api_call& call) {
+         return call.query.contains("tuple") ? look_up_flows(caller, flow_key, call.query) : page(call);
+       }},
       {"paths", page_by_page(caller, store::table::paths, paths_json)},
       {"lisp/registrations", page_by_page(caller, store::table::mappings, registrations_json)},
       {"lisp/subscribers", page_by_page(caller, store::table::subscriptions, subscribers_json)},

@@ -9,6 +9,7 @@
 //   vnf/…                       instances: instance_api.hpp
 // GET /metrics: Prometheus text (metrics.hpp).
 
+#include "dataplane/wire/flow_projection.hpp"
 #include "node/daemon/http_api.hpp"
 #include "node/daemon/status.hpp"
 #include "node/daemon/store_view.hpp"
@@ -21,6 +22,6 @@ namespace glocal::node {
 /// REQUIRES: `system` and what `sources` refers to outlive the handlers; store_view and store_watches are registered.
 /// @param slot_count of the store.
 [[nodiscard]] api_handlers make_api(caf::actor_system& system, runtime::transport transport, status_sources sources,
-                                    store::slot_id slot_count);
+                                    store::slot_id slot_count, dataplane::flow_projection flow_key);
 
 } // namespace glocal::node

@@ -244,7 +244,7 @@ expected<void, std::string> daemon::parts::start() {
   sources.store_register = register_text();
   sources.store_is_etcd = is_on_etcd();
   const auto* counters = sources.counters;
-  auto handlers = make_api(*system, transport, std::move(sources), slot_count());
+  auto handlers = make_api(*system, transport, std::move(sources), slot_count(), config.flow.key);
   add_catalogue_api(handlers, *system, transport, config);
   add_instance_api(handlers, *system, transport, config);
   add_packet_trace(handlers, *system, {config, self, directory, traces, counters});

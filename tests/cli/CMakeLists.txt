@@ -12,6 +12,7 @@ glocal_cli_test(cli_certs_test cli certs_test.py)
 glocal_cli_test(cli_cluster_test netns cluster_test.py)
 # The same as an ordinary user, when it is root that tests.
 glocal_cli_test(cli_cluster_user_test netns cluster_test.py --as-user)
+glocal_cli_test(cli_many_nodes_test cli many_nodes_test.py)
 glocal_cli_test(cli_replay_test cli replay_test.py)
 glocal_cli_test(lisp_decode_test cli lisp_decode_test.py)
 # Other implementations: their decoder, their map server.

@@ -52,6 +52,16 @@ def check_flows(report, what, tenants):
     report.check(len(told) == tenants and not wrong, what, f"{tenants} tenants; wrong: {wrong}")
 
 
+def check_look_up(report, tenants):
+    def finds_one():
+        in_host("core", sys.executable, HOSTS, tenants, timeout=600)
+        flow = max(glocal_json("flow", "ls")["flows"], key=lambda each: each["tenant"], default=None)
+        # It may have ended since.
+        return flow and flow in json.loads(glocal("flow", "show", flow["tuple"], "-o", "json", check=False).stdout)["flows"] and flow
+
+    report.figure("a tenant's flow is found by its tuple", eventually(finds_one, "a flow by its tuple", patience_s=60)["tuple"])
+
+
 def await_instances(report, what, count, fits=lambda instance: True):
     """Until so many serve, all of which fit."""
     def are_there():
@@ -70,6 +80,7 @@ def run(report, directory, options):
     await_instances(report, f"{count} instances serve, after 'up'", count)
     report.figure("idle cluster, share of one core", f"{idle_share(CLUSTER):.0%}")
     check_flows(report, "each tenant reaches its own server, by its own firewall", options.tenants)
+    check_look_up(report, options.tenants)
 
     pid = status_by_node()["dc0"]["pid"]
     in_host("dc0", "kill", "-STOP", pid)

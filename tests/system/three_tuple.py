@@ -37,6 +37,8 @@ def run(report, directory):
     report.check(whole == 5, "five connections bring their pages", whole)
     flows = [one["tuple"] for one in glocal_json("flow", "ls")["flows"]]
     report.check(flows == [f"tcp 10.1.0.7 > {GOOD}"], "the store has one flow", flows)
+    found = [one["tuple"] for one in glocal_json("flow", "show", f"tcp {GOOD}:80 > 10.1.0.7:5000")["flows"]]
+    report.check(found == flows, "any of its connections finds it, in either direction", found)
     told = in_host("subscriber", "/usr/bin/python3", "-c", CLOSED_PORT, check=False).stderr
     report.check("ConnectionRefusedError" in told, "traffic of no service passes, and so do errors about it", told.splitlines()[-1:])
     counts = {name: node["edge"]["flows"] for name, node in status_by_node().items() if name in EDGES}

@@ -1,0 +1,153 @@
+#!/usr/bin/python3
+"""Commands with a provider's number of nodes, some of which are slow. One server stands in for them all, each at an address of its own.
+Environment: GLOCAL, the program."""
+
+import collections
+import http.server
+import ipaddress
+import json
+import os
+import pathlib
+import subprocess
+import tempfile
+import threading
+import time
+import unittest
+import urllib.parse
+
+GLOCAL = os.environ["GLOCAL"]
+# More than are asked at once.
+ADDRESSES = {f"e{number:03}": str(ipaddress.ip_address("127.1.0.1") + number) for number in range(300)}
+NAMES = {address: name for name, address in ADDRESSES.items()}
+FIRST, SECOND, LAST = "e000", "e001", "e299"
+PATIENCE_S = 20
+SESSION, PAGE = 7, 1000
+
+
+def cluster_file(port):
+    lines = ["cluster: many", "management: 127.0.0.0/8", "underlay: {routers: [r]}", "nodes:",
+             f"  - {{name: s1, roles: [store, mano], control: '127.2.0.1:7400', api: {{listen: '127.2.0.1:{port}'}}}}"]
+    for number, (name, address) in enumerate(ADDRESSES.items()):
+        lines.append(f"  - {{name: {name}, roles: [edge], control: '{address}:7400', api: {{listen: '{address}:{port}'}},"
+                     f" underlay: {{router: r, rloc: 'fd00:{number + 1}::2/64', gateway: 'fd00:{number + 1}::1'}}}}")
+    return "\n".join(lines) + "\n"
+
+
+class Node(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        nodes = self.server
+        self.node = NAMES.get(self.connection.getsockname()[0], "s1")
+        target = urllib.parse.urlsplit(self.path)
+        self.page, self.query = target.path.removeprefix("/api/v1/"), dict(urllib.parse.parse_qsl(target.query))
+        self.body = json.loads(self.rfile.read(int(self.headers.get("Content-Length", 0))) or "{}")
+        with nodes.changed:
+            self.turn = nodes.asked[self.node, self.page]
+            nodes.asked[self.node, self.page] += 1
+            nodes.changed.notify_all()
+        self.send_response(200)
+        self.end_headers()
+        self.wfile.write(json.dumps(nodes.answer(self)).encode())
+
+    do_POST = do_GET
+
+    def hold(self, until):
+        """Blanks say that the answer is on its way, so that no command's patience ends. Whether `until` came true."""
+        end = time.monotonic() + PATIENCE_S
+        with self.server.changed:
+            while not self.server.changed.wait_for(until, 0.05) and time.monotonic() < end:
+                self.wfile.write(b" ")
+            return until()
+
+    def log_message(self, *_):
+        pass
+
+
+class Nodes(http.server.ThreadingHTTPServer):
+    request_queue_size = 1024
+
+    def __init__(self):
+        super().__init__(("0.0.0.0", 0), Node)
+        self.changed, self.asked = threading.Condition(), collections.Counter()
+
+
+def step(node, session=SESSION):
+    return {"trace": f"{session << 24 | 1:x}", "node": node, "what": "received", "at_ns": 1}
+
+
+def usual(asked, steps=()):
+    """What has all that any command looks for."""
+    return {"edge": asked.node != "s1", "session": SESSION if asked.page == "trace/start" else {"id": SESSION, "running": True}, "steps": list(steps),
+            "id": SESSION, "messages": [{"time_us": 1}]}
+
+
+class ManyNodes(unittest.TestCase):
+    def setUp(self):
+        self.nodes = self.enterContext(Nodes())
+        threading.Thread(target=self.nodes.serve_forever).start()
+        self.addCleanup(self.nodes.shutdown)
+        self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (self.directory / "cluster.yaml").write_text(cluster_file(self.nodes.server_port))
+
+    def glocal(self, answer, *words, expect=0):
+        self.nodes.answer = answer
+        self.nodes.asked.clear()
+        done = subprocess.run([GLOCAL, *words, "--cluster", self.directory / "cluster.yaml"], text=True, capture_output=True, timeout=240,
+                              env=os.environ | {"GLOCAL_RUN_DIR": str(self.directory / "run")})
+        self.assertEqual(done.returncode, expect, done.stderr)
+        return done.stdout
+
+    def test_a_slow_node_keeps_no_other_from_being_asked(self):
+        in_vain = []
+
+        def answer(asked):
+            if asked.node == FIRST and not in_vain and not asked.hold(lambda: self.nodes.asked[LAST, asked.page] > asked.turn):
+                in_vain.append(asked.page)
+            return usual(asked, [step(FIRST)] if asked.node == FIRST and asked.turn == 1 else [])
+
+        for words, last_page in ((["status"], "status"), (["metrics"], "/metrics"), (["trace", "--live", "any", "--count", "1"], "trace/stop"),
+                                 (["actors", "trace", "edge/*", "--count", "1"], "actors/trace/stop")):
+            with self.subTest(words):
+                in_vain.clear()
+                self.glocal(answer, *words)
+                self.assertEqual(in_vain, [])
+                self.assertEqual([self.nodes.asked[node, last_page] for node in ADDRESSES], [1] * len(ADDRESSES))
+
+    def way_of_packet(self, answer):
+        return json.loads(self.glocal(answer, "trace", "--live", "any", "--count", "1", "--for", "200", "-o", "json"))["packets"][0]["nodes"]
+
+    def test_a_traced_packet_has_the_steps_that_it_took_while_a_slow_node_was_waited_for(self):
+        def answer(asked):
+            if (asked.node, asked.page, asked.turn) == (LAST, "trace/read", 1):
+                slow_until = time.monotonic() + 1
+                asked.hold(lambda: time.monotonic() > slow_until)
+            return usual(asked, [step(asked.node)] if (asked.node, asked.turn) in ((FIRST, 1), (SECOND, 2)) else [])
+
+        self.assertEqual(self.way_of_packet(answer), [FIRST, SECOND])
+
+    def test_a_traced_packet_has_the_steps_that_stood_behind_pages_of_others(self):
+        def answer(asked):
+            if asked.node == SECOND and 0 < asked.turn < 6:
+                return usual(asked, [step(SECOND, SESSION + 1)] * PAGE)
+            return usual(asked, [step(asked.node)] if (asked.node, asked.turn) in ((FIRST, 1), (SECOND, 6)) else [])
+
+        self.assertEqual(self.way_of_packet(answer), [FIRST, SECOND])
+
+    def test_a_whole_tuple_is_looked_up_for_each_tenant_and_no_flow_is_read_in_vain(self):
+        wanted, tenants = "tcp 10.1.0.7:5001 > 203.0.113.9:80", range(16_000_000, 16_001_200)
+
+        def answer(asked):
+            if asked.page == "paths":
+                return {"paths": [{"id": tenant, "tenant": tenant} for tenant in tenants]}
+            if "tuple" not in asked.query:
+                return {"flows": [{"tuple": wanted, "tenant": "of the whole table"}]}
+            return {"flows": [{"tuple": asked.query["tuple"], "tenant": int(tenant)} for tenant in asked.query["tenants"].split(",")]}
+
+        def found(text):
+            return json.loads(self.glocal(answer, "flow", "show", text, "-o", "json"))["flows"]
+
+        self.assertEqual(found(wanted), [{"tuple": wanted, "tenant": tenant} for tenant in tenants])
+        self.assertEqual(found(wanted.removesuffix(":80")), [{"tuple": wanted, "tenant": "of the whole table"}])
+
+
+if __name__ == "__main__":
+    unittest.main()
