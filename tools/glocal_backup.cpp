@@ -15,6 +15,7 @@
 #include <chrono>
 #include <ctime>
 #include <iostream>
+#include <iterator>
 #include <map>
 #include <mutex>
 #include <set>
@@ -37,9 +38,10 @@ constexpr auto progress_period = 1s;
 constexpr std::size_t batch_rows = 500, batch_bytes = std::size_t{256} << 10;
 /// Of a restore. With one, client and nodes took turns, and both waited for each sync.
 constexpr std::size_t slots_at_once = 4;
+constexpr auto batch_path = "/api/v1/store/batch";
 constexpr double batch_patience_s = 15;
-/// Of a batch that names leases which have ended.
-constexpr int most_repeats = 3;
+/// For each of those slots: together half the connections that a node takes.
+constexpr std::size_t leases_at_once = 8;
 
 std::string utc_now() {
   const auto now = std::time(nullptr);
@@ -227,11 +229,12 @@ public:
       if (const std::string name{store::name(each)}; !is_derived(name))
         if (const auto code = count(name, there, in_use); code != done)
           return code;
-    const auto code = walk("checking", false, [&](worker& by, row_list& rows) {
+    const auto code = walk("checking", [&](store_nodes& by, row_list& rows) {
       // One that can't be a row is asked for, to be refused before anything is written.
       const auto absent =
           std::erase_if(rows, [&](const auto& row) { return !in_use.contains(row.table) && can_be_named(row); });
-      const auto reply = rows.empty() ? store_nodes::reply{200, json::object(), {}} : by.call(body_of(rows, false));
+      const auto reply =
+          rows.empty() ? store_nodes::reply{200, json::object(), {}} : by.call(batch_path, body_of(rows, false), true);
       const std::lock_guard lock{mutex_};
       out.absent += absent;
       return each_result(reply, rows, [&](const node::backup_row& row, const json& result) {
@@ -252,54 +255,91 @@ public:
     return code;
   }
 
-  int write(std::uint64_t& written, std::uint64_t& refused) {
-    return walk("restore", true, [&](worker& by, row_list& rows) {
-      const auto body = body_of(rows, true);
-      auto reply = by.call(body);
-      for (int again = 0; again < most_repeats && by.grant_ended(rows, reply); ++again)
-        reply = by.call(body);
-      const std::lock_guard lock{mutex_};
-      return each_result(reply, rows, [&](const node::backup_row& row, const json& result) {
-        const auto& code = at(result, {"code"});
-        if (code == "no_such_lease") {
-          complain("a lease ran out before all that hangs on it was written; run it again");
-          return failed;
-        }
-        // One that hangs on a lease is a running node's.
-        if (code == "ok" || at(result, {"found", "value_base64"}) == row.value)
-          ++written;
-        else if (at(result, {"found", "lease"}).is_null())
-          ++refused;
+  struct outcome {
+    std::uint64_t written = 0;
+    /// Somebody else's came first; their leases were given again, and ended.
+    std::uint64_t refused = 0, lapsed = 0;
+  };
+
+  /// A lease is given again when a row finds it missing, and once: a thousand edges have rows in each slot, and when
+  /// nobody renews it, what was written goes anyway.
+  int write(outcome& out) {
+    return walk("restore", [&](store_nodes& by, row_list& rows) {
+      const auto sent = clock::now();
+      std::map<std::string, row_list> without_lease;
+      auto code = write(by, rows, out, [&](const node::backup_row& row) {
+        without_lease[row.lease].push_back(row);
         return done;
       });
+      // Some at a time, lest the first end before the last is given.
+      for (auto next = without_lease.begin(); next != without_lease.end() && code == done && !was_interrupted();) {
+        std::vector<std::string> leases;
+        row_list theirs;
+        for (; next != without_lease.end() && leases.size() < leases_at_once; ++next) {
+          leases.push_back(next->first);
+          std::ranges::move(next->second, std::back_inserter(theirs));
+        }
+        code = grant(by, leases, sent);
+        if (code == done)
+          code = write(by, theirs, out, [](const node::backup_row&) {
+            complain("a lease was lost before its time; run it again");
+            return failed;
+          });
+      }
+      return code;
     });
   }
 
 private:
-  /// What each thread has for itself.
-  struct worker {
-    store_nodes nodes;
-    /// Of the leases so far, in milliseconds.
-    std::map<std::string, std::uint64_t> ttls{};
-
-    store_nodes::reply call(const std::string& batch) { return nodes.call("/api/v1/store/batch", batch, true); }
-    store_nodes::reply grant(const std::string& lease) {
-      return nodes.call("/api/v1/store/lease/grant", json{{"lease", lease}, {"ttl_ms", ttls.at(lease)}}.dump(), true);
-    }
-    /// A large slot takes longer than a lease lasts whose owner is gone. @return whether some were, and are granted
-    /// again.
-    bool grant_ended(const row_list& rows, const store_nodes::reply& reply) {
-      std::set<std::string> ended;
-      const auto& results = list(at(reply.body, {"results"}));
-      for (std::size_t i = 0; i < std::min(results.size(), rows.size()); ++i)
-        if (at(results[i], {"code"}) == "no_such_lease")
-          ended.insert(rows[i].lease);
-      return !ended.empty() &&
-             std::ranges::all_of(ended, [&](const auto& id) { return ttls.contains(id) && grant(id).status == 200; });
-    }
+  struct known_lease {
+    std::uint64_t ttl_ms = 0;
+    /// When the last grant was answered, and the earliest that it ends.
+    clock::time_point granted = clock::time_point::min(), ends = clock::time_point::max();
   };
   /// Called on any thread. @return an exit code; the reason is printed.
-  using batch_use = std::function<int(worker&, row_list&)>;
+  using batch_use = std::function<int(store_nodes&, row_list&)>;
+
+  /// @param has_no_lease of a row whose lease is missing and has not run out; called with mutex_ held.
+  int write(store_nodes& by, const row_list& rows, outcome& out,
+            const std::function<int(const node::backup_row&)>& has_no_lease) {
+    const auto reply = by.call(batch_path, body_of(rows, true), true);
+    const std::lock_guard lock{mutex_};
+    return each_result(reply, rows, [&](const node::backup_row& row, const json& result) -> int {
+      const auto& code = at(result, {"code"});
+      if (code == "no_such_lease" && clock::now() < leases_[row.lease].ends)
+        return has_no_lease(row);
+      if (code == "no_such_lease")
+        ++out.lapsed;
+      else if (code == "ok" || at(result, {"found", "value_base64"}) == row.value)
+        ++out.written;
+      else if (at(result, {"found", "lease"}).is_null()) // one that hangs on a lease is a running node's
+        ++out.refused;
+      return done;
+    });
+  }
+
+  /// Those that no other thread has given `since`.
+  int grant(const store_nodes& by, const std::vector<std::string>& leases, clock::time_point since) {
+    side_by_side(leases.size(), leases_at_once, [&](std::size_t index) {
+      std::unique_lock lock{mutex_};
+      auto& known = leases_[leases[index]];
+      if (known.granted > since)
+        return;
+      const json body{{"lease", leases[index]}, {"ttl_ms", known.ttl_ms}};
+      lock.unlock();
+      const auto asked = clock::now();
+      const auto reply = store_nodes{by}.call("/api/v1/store/lease/grant", body.dump(), true);
+      lock.lock();
+      if (reply.status == 200) {
+        known.granted = clock::now();
+        known.ends = asked + std::chrono::milliseconds{known.ttl_ms};
+      } else if (code_ == done) {
+        code_ = complain_of(reply);
+      }
+    });
+    const std::lock_guard lock{mutex_};
+    return code_;
+  }
 
   /// Nobody else writes these rows, so it does no harm when one is written twice.
   [[nodiscard]] std::string body_of(const row_list& rows, bool writes) const {
@@ -359,12 +399,12 @@ private:
     return done;
   }
 
-  int walk(const std::string& what, bool grants, const batch_use& use) {
+  int walk(const std::string& what, const batch_use& use) {
     const auto& slots = from_.manifest().slots;
     progress shown{what};
     std::atomic<std::size_t> next = 0;
     std::uint64_t finished = 0, rows = 0; // guarded by mutex_
-    const auto use_and_say = [&](worker& by, row_list& batch) {
+    const auto use_and_say = [&](store_nodes& by, row_list& batch) {
       const auto count = batch.size();
       const auto code = use(by, batch);
       const std::lock_guard lock{mutex_};
@@ -373,8 +413,8 @@ private:
     };
     std::vector<std::jthread> threads;
     for (std::size_t i = 0; i < slots_at_once; ++i, nodes_.next())
-      threads.emplace_back([&, self = worker{nodes_}]() mutable {
-        for (auto slot = next++; slot < slots.size() && walk(slots[slot], self, grants, use_and_say); slot = next++) {
+      threads.emplace_back([&, self = nodes_]() mutable {
+        for (auto slot = next++; slot < slots.size() && walk(slots[slot], self, use_and_say); slot = next++) {
           const std::lock_guard lock{mutex_};
           ++finished;
         }
@@ -384,7 +424,7 @@ private:
   }
 
   /// @return whether to go on with another slot.
-  bool walk(const node::backup_slot& slot, worker& self, bool grants, const batch_use& use) {
+  bool walk(const node::backup_slot& slot, store_nodes& self, const batch_use& use) {
     row_list batch;
     std::size_t bytes = 0;
     bool goes_on = true;
@@ -397,14 +437,9 @@ private:
     const auto read = from_.read(
         slot,
         [&](const node::backup_lease& lease) {
-          if (!grants)
-            return true;
-          self.ttls[lease.id] = lease.ttl_ms;
-          const auto reply = self.grant(lease.id);
           const std::lock_guard lock{mutex_};
-          if (reply.status != 200 && code_ == done)
-            code_ = complain_of(reply);
-          return goes_on = code_ == done;
+          leases_[lease.id].ttl_ms = lease.ttl_ms;
+          return true;
         },
         [&](const node::backup_row& row) {
           if (is_derived(row.table))
@@ -424,8 +459,10 @@ private:
   store_nodes nodes_;
   const node::backup_reader& from_;
   const restore_options& options_;
-  /// Guards `code_`, standard error, and what a walk adds up.
+  /// Guards `leases_`, `code_`, standard error, and what a walk adds up.
   std::mutex mutex_;
+  /// Of the slots so far.
+  std::map<std::string, known_lease> leases_;
   int code_ = done;
 };
 
@@ -466,14 +503,17 @@ int store_restore(const restore_options& options) {
   }
   if (options.dry_run)
     return done;
-  std::uint64_t written = 0, refused = 0;
-  if (code = work.write(written, refused); code != done) {
+  restorer::outcome end;
+  if (code = work.write(end); code != done) {
     complain("the restore broke off; what is written stays, and running it again goes on");
     return code;
   }
-  std::cout << written << " rows are in the store as the backup has them\n";
-  if (refused > 0) {
-    complain(std::to_string(refused) + " rows came there meanwhile with another value, and stay");
+  std::cout << end.written << " rows are in the store as the backup has them\n";
+  if (end.lapsed > 0)
+    std::cout << end.lapsed
+              << " rows are left out: nobody renewed their leases, which have ended with all that hung on them\n";
+  if (end.refused > 0) {
+    complain(std::to_string(end.refused) + " rows came there meanwhile with another value, and stay");
     return partial;
   }
   return done;

@@ -211,15 +211,16 @@ void add_store_commands(CLI::App& app, int& result) {
   sub->add_option("DIR", all->backup.directory, "a directory that is not there yet")->required();
   sub->callback([all, &result] { result = store_backup(all->backup); });
 
-  sub = command(*store, "restore", "Write a backup's rows to the store of a running cluster",
-                "  glocal store restore /var/backups/lab-1\n  glocal store restore /var/backups/lab-1 --dry-run\n\n"
-                "Checks the whole backup first. A store that has other rows, or other values, is left as it is unless "
-                "you\nsay --overwrite. Rows that hang on a lease are given it again for its full time, and are "
-                "never\nwritten over those of running nodes. Rows of the tables status, links and digests are not "
-                "restored: nodes\npublish them every second. When it breaks "
-                "off, run it\nagain: what is there already is not written twice.\n\n"
-                "Exit codes: 0 done, 1 the store is not empty, 2 no backup, a damaged or newer one, or another "
-                "cluster's,\n5 no answer, 7 some rows were written by others meanwhile, 130 interrupted.");
+  sub = command(
+      *store, "restore", "Write a backup's rows to the store of a running cluster",
+      "  glocal store restore /var/backups/lab-1\n  glocal store restore /var/backups/lab-1 --dry-run\n\n"
+      "Checks the whole backup first. A store that has other rows, or other values, is left as it is unless "
+      "you\nsay --overwrite. A lease that has ended is given its full time again, once; rows that hang on one are "
+      "never\nwritten over those of running nodes. Rows of the tables status, links and digests are not "
+      "restored: nodes\npublish them every second. When it breaks "
+      "off, run it\nagain: what is there already is not written twice.\n\n"
+      "Exit codes: 0 done, 1 the store is not empty, 2 no backup, a damaged or newer one, or another "
+      "cluster's,\n5 no answer, 7 some rows were written by others meanwhile, 130 interrupted.");
   add_cluster(sub, all->restore.cluster);
   sub->add_option("DIR", all->restore.directory, "what 'backup' wrote")->required();
   sub->add_flag("--overwrite", all->restore.overwrite, "also over rows that have another value");

@@ -209,6 +209,15 @@ def check_refusals(report):
     report.check(said.startswith(b"HTTP/1.1 4"), "bytes that are no HTTP are refused", said[:30])
 
 
+def check_flow_queries(report):
+    flow = "../flows?tuple=tcp%2010.1.0.7:1%20%3E%2010.2.0.7:2"
+    said = [answer("s1", flow + more) for more in ("", "&tenants=0,16777215")]
+    report.check(said == [(200, {"flows": []})] * 2, "a flow that is not there is asked for", said)
+    wrong = ["../flows?tuple=tcp", f"{flow}&limit=1", *(f"{flow}&tenants={text}" for text in ("", "1,", "1x", "-1", "1,,2", "4294967296", "1," * 1000 + "1"))]
+    said = [answer("s1", target)[0] for target in wrong]
+    report.check(set(said) == {400}, "what is no tuple, or no list of tenants, is refused", said)
+
+
 def check_exposure(report):
     def ask(host, *arguments):
         return glocal("exec", host, "--", "curl", "--silent", "-o", "/dev/null", "-w", "%{http_code}", "--max-time", "10", *arguments, check=False).stdout
@@ -431,22 +440,47 @@ for i in range(100000):
     report.check(damaged.returncode == 2 and "slot-0000.jsonl: its checksum" in damaged.stderr, "a damaged backup is refused", damaged.stderr.strip())
 
 
+def restore_slots(directory, name, slots):
+    """Of a backup that is made up: for each slot, its leases with their times, and the keys of its rows with their leases."""
+    target = directory / name
+    target.mkdir()
+    manifest = json.loads((directory / "backup" / "manifest.json").read_text())
+    heads = []
+    for head, (leases, rows) in zip(manifest["slots"], slots):
+        lines = [{}, *({"lease": f"{lease:016x}", "ttl_ms": ttl} for lease, ttl in leases.items())]
+        lines += ({"table": "user", "key_base64": base64.b64encode(f"{name}/{key}".encode()).decode(), "value_base64": ""}
+                  | ({"lease": f"{lease:016x}"} if lease else {}) for key, lease in rows)
+        size = (target / head["file"]).write_text("".join(json.dumps(each) + "\n" for each in lines))
+        heads.append(dict(head, entries=len(rows), leases=len(leases), bytes=size))
+    manifest.update(slot_count=len(heads), entries=sum(head["entries"] for head in heads), slots=heads)
+    (target / "manifest.json").write_text(json.dumps(manifest))
+    (target / "SHA256SUMS").write_bytes(subprocess.check_output(["sha256sum", "manifest.json", *(head["file"] for head in heads)], cwd=target))
+    return glocal("store", "restore", target, "--overwrite", check=False)
+
+
 def check_long_restore(report, directory):
     """Of a store that had one slot, with a lease that is over before its row comes."""
-    rows, lease = 150_000, "00000000000000aa"
-    lines = [{}, {"lease": lease, "ttl_ms": 1000}]
-    lines += ({"table": "user", "key_base64": base64.b64encode(b"long/%d" % n).decode(), "value_base64": ""} for n in range(rows))
-    lines[-1]["lease"] = lease
-    target = directory / "long"
-    target.mkdir()
-    size = (target / "slot-0000.jsonl").write_text("".join(json.dumps(each) + "\n" for each in lines))
-    manifest = json.loads((directory / "backup" / "manifest.json").read_text())
-    manifest.update(slot_count=1, entries=rows, slots=[dict(manifest["slots"][0], entries=rows, leases=1, bytes=size)])
-    (target / "manifest.json").write_text(json.dumps(manifest))
-    (target / "SHA256SUMS").write_bytes(subprocess.check_output(["sha256sum", "manifest.json", "slot-0000.jsonl"], cwd=target))
-    done = glocal("store", "restore", target, "--overwrite", check=False)
+    rows, lease = 150_000, 0xAA
+    done = restore_slots(directory, "long", [({lease: 1000}, [(n, lease if n == rows - 1 else None) for n in range(rows)])])
     report.check(done.returncode == 0 and done.stdout.startswith(f"{rows} rows"), "a slot may take longer to restore than its leases last",
                  (done.stdout or done.stderr).strip())
+
+
+def check_many_leases(report, directory):
+    """As edges have them: each with rows in every slot."""
+    def slots(leases, others=0):
+        return [(leases, [(f"{slot}/{number}", lease) for number, lease in enumerate([*leases, *[None] * others])]) for slot in range(SLOTS)]
+
+    rows = SLOTS * 300
+    done = restore_slots(directory, "lasting", slots(dict.fromkeys(range(1000, 1300), 3_600_000)))
+    there = len(glocal("scan", "user", "--prefix", "lasting/", "--keys").stdout.split())
+    report.check((done.returncode, there) == (0, rows), "the rows of hundreds of leases are restored", (done.stdout or done.stderr).strip())
+    answer("s1", "lease/revoke", body={"lease": f"{1000:016x}"})
+    there = len(glocal("scan", "user", "--prefix", "lasting/", "--keys").stdout.split())
+    report.check(there == rows - SLOTS, "and hang on them", f"{there} are left when one has ended")
+    done = restore_slots(directory, "fleeting", slots(dict.fromkeys(range(2000, 2300), 1000), others=3000))
+    counted = sum(int(line.split()[0]) for line in done.stdout.splitlines())
+    report.check((done.returncode, counted) == (0, rows + SLOTS * 3000), "where leases end meanwhile, each row is written or said to be left out", (done.stdout or done.stderr).strip())
 
 
 def run(report, directory):
@@ -459,6 +493,7 @@ def run(report, directory):
     check_operations(report)
     check_leases(report)
     check_refusals(report)
+    check_flow_queries(report)
     check_exposure(report)
     check_unnamed_store(report)
     check_slow_clients(report)
@@ -467,6 +502,7 @@ def run(report, directory):
     check_degraded(report, file)
     check_backup(report, directory, file)
     check_long_restore(report, directory)
+    check_many_leases(report, directory)
 
 
 if __name__ == "__main__":
