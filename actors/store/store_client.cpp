@@ -558,6 +558,7 @@ runtime::state_entries store_client::state_summary() const {
           {"failures", std::to_string(failures_)},
           {"latency_p50_us", microseconds(0.5)},
           {"latency_p99_us", microseconds(0.99)},
+          {"leases", std::to_string(leases_.size())},
           {"watches", std::to_string(watches_.size())},
           {"watches_not_live", std::to_string(watches_.suspect_count())},
           {"watch_events", std::to_string(watches.events)},

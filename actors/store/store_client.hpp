@@ -203,6 +203,7 @@ private:
   static void land(lease_call& lease, const runtime::wire_message& reply);
   void go_on(const std::shared_ptr<lease_call>& lease, std::size_t node);
   void settle(lease_call& lease);
+  void forget_ended_leases();
   void regrant(item&& one, std::size_t node);
 
   [[nodiscard]] static bool worth_a_retry(store::store_error why) noexcept {
@@ -234,6 +235,8 @@ private:
   bool doubts_store_ = false, identifies_ = false;
   std::optional<store::timestamp> refreshed_;
   std::map<store::lease_id, known_lease> leases_;
+  /// When those that have ended were last looked for.
+  std::size_t leases_kept_ = 0;
   /// All there ever were at once, and those of them that nobody needs now.
   std::deque<call> call_pool_;
   std::vector<call*> idle_calls_;

@@ -126,9 +126,21 @@ void store_client::settle(lease_call& lease) {
     leases_.erase(id);
   else if (reply && lease.action == store::lease_action::grant)
     leases_[id] = {lease.ttl, lease.sent};
+  if (leases_.size() > 2 * leases_kept_)
+    forget_ended_leases();
   lease.promise.deliver(messages::leased{reply});
   if (reply)
     identify_store();
+}
+
+/// Clients of the API let leases run out without a word.
+void store_client::forget_ended_leases() {
+  /// No slot has it by then, and nodes say so themselves to who would renew it.
+  constexpr std::chrono::minutes long_over{10};
+  std::erase_if(leases_, [this, long_over](const auto& each) {
+    return each.second.renewed && now() - *each.second.renewed > each.second.ttl + long_over;
+  });
+  leases_kept_ = leases_.size();
 }
 
 /// The node was started, or became primary, after the lease was granted.

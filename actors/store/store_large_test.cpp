@@ -310,6 +310,23 @@ TEST_CASE_METHOD(large_cluster, "a renewal that was on its way when its lease en
   CHECK(said == store::store_error::no_such_lease);
 }
 
+TEST_CASE_METHOD(large_cluster, "leases that have run out long ago take no memory, and can't be renewed") {
+  const auto grant = [&](store::lease_id first, store::lease_id last) {
+    for (auto id = first; id <= last; ++id)
+      writer.grant_lease(id, id == 1 ? 3600s : 2s, [](auto done) { CHECK(done); });
+    sim.advance(1s);
+  };
+  grant(1, 50);
+  sim.advance(11min);
+  grant(51, 110);
+  CHECK(std::ranges::count(states("store client", "leases"), "61") == 1);
+  std::map<store::lease_id, bool> is_renewed;
+  for (const store::lease_id id : {1, 2})
+    writer.renew_lease(id, [&, id](const auto& done) { is_renewed[id] = done.has_value(); });
+  sim.advance(1s);
+  CHECK(is_renewed == std::map<store::lease_id, bool>{{1, true}, {2, false}});
+}
+
 // All who were in one request were told too_large, also those whose writes had happened.
 TEST_CASE_METHOD(large_cluster, "callers who together find more than a frame holds all get their answers") {
   const auto keys = keys_of(0, table::user, 21);
