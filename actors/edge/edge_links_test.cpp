@@ -220,8 +220,9 @@ TEST_CASE("an edge asks for an instance of its own to move when another edge's f
   w.put(store::table::instances, "fw-1", model::encode(row));
   w.put(store::table::paths, model::keys::path(0x10), model::encode(model::service_path{0x10, "web", {"fw-1"}}));
   const bool is_its_turn = GENERATE(true, false); // one of a class at a time
-  model::vnf_instance other{"fw-2", "firewall", "e2", {}};
-  other.next_node = is_its_turn ? "" : "dc";
+  const bool is_last_elsewhere = GENERATE(false, true);
+  model::vnf_instance other{"fw-2", "firewall", is_last_elsewhere ? "dc" : "e2", {}};
+  other.next_node = is_its_turn ? "" : "e3";
   w.put(store::table::instances, "fw-2", model::encode(other));
   w.put(store::table::mappings, model::keys::mapping(0, *parse_prefix("203.0.113.0/24")),
         model::encode(model::eid_mapping{0, *parse_prefix("203.0.113.0/24"), "dc", rloc_of_dc}));
@@ -235,7 +236,8 @@ TEST_CASE("an edge asks for an instance of its own to move when another edge's f
                                                             instance_mover_settings{"e1"}, w.e1_client)));
   w.pass(60s);
   const auto now = w.execute(store::get_op{store::table::instances, "fw-1"}).found;
-  CHECK(model::decode<model::vnf_instance>(now->value)->next_node == (is_scaled && is_its_turn ? "dc" : ""));
+  CHECK(model::decode<model::vnf_instance>(now->value)->next_node ==
+        (is_scaled && is_its_turn && !is_last_elsewhere ? "dc" : ""));
 }
 
 TEST_CASE("among hundreds of edges few are pinged, and fewer are published") {

@@ -91,7 +91,8 @@ void instance_mover::look() {
     is_needed = true;
     if (moving.contains(known.row.vnf_class))
       continue;
-    if (const auto to = known.place.wanted(here, delays_, clock().now(), settings_.pace)) {
+    if (const auto to = known.place.wanted(here, delays_, clock().now(), settings_.pace);
+        to && !would_gather_class(known.row, delays_.name(*to))) {
       moving.insert(known.row.vnf_class);
       ask(name, known, *to);
     }
@@ -100,6 +101,15 @@ void instance_mover::look() {
     --rests_;
   else if (is_needed)
     read_flows();
+}
+
+/// Who has several instances wants one to be left when an edge fails.
+bool instance_mover::would_gather_class(const model::vnf_instance& row, std::string_view to) const {
+  std::set<std::string_view> others;
+  for (const auto& [name, known] : instances_)
+    if (known.row.vnf_class == row.vnf_class && known.row.name != row.name && known.row.takes_flows())
+      others.insert(known.row.node);
+  return others == std::set{to};
 }
 
 void instance_mover::read_flows() {

@@ -39,6 +39,7 @@ private:
   void follow_instance(const store::watch_event& event);
   void watch_flows();
   void look();
+  [[nodiscard]] bool would_gather_class(const model::vnf_instance& row, std::string_view to) const;
   void read_flows();
   void see(const model::flow_record& flow);
   /// Empty when nobody is known to have it.

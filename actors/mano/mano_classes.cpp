@@ -4,6 +4,7 @@
 #include "base/log.hpp"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 namespace glocal::actors {
@@ -61,11 +62,8 @@ void mano_actor::scale_classes() {
 std::uint32_t mano_actor::scale_in(const model::vnf_class& vnf_class) {
   std::uint32_t there = 0, coming = 0;
   bool are_settled = true;
-  known_instance* least = nullptr;
-  // One that has just moved has no flows, and is where they are served best.
-  const auto worth = [this](const known_instance& of) {
-    return std::pair{of.row.generation > 0, flows_of(of.row.name)};
-  };
+  std::vector<known_instance*> scaled;
+  std::map<std::string_view, std::uint32_t> by_node;
   for (auto* each : by_class_[vnf_class.name]) {
     auto& known = *each;
     if (is_away(known.row.node, settings_.node_patience))
@@ -78,14 +76,22 @@ std::uint32_t mano_actor::scale_in(const model::vnf_class& vnf_class) {
       continue;
     ++there;
     are_settled &= is_settled(known) && !(is_to_move && known.is_busy);
-    if (known.row.is_scaled && (least == nullptr || worth(known) < worth(*least)))
-      least = &known;
+    ++by_node[known.row.node];
+    if (known.row.is_scaled)
+      scaled.push_back(&known);
   }
   const auto asked = wanted_.find(vnf_class.name);
   const auto wanted =
       std::min(std::max(asked == wanted_.end() ? 0 : asked->second, vnf_class.scale->min), vnf_class.scale->max);
+  // Several are not to be left at one edge. One that has just moved has no flows, and is where they are served best.
+  const auto worth = [&](const known_instance* of) {
+    const bool is_last_elsewhere = wanted > 1 && by_node.size() == 2 && by_node.at(of->row.node) == 1;
+    return std::tuple{is_last_elsewhere, of->row.generation > 0, flows_of(of->row.name)};
+  };
   // One at a time, and none while another one is on its way.
-  if (there > wanted && coming == 0 && are_settled && least != nullptr && !least->is_busy) {
+  const bool is_one_to_end = there > wanted && coming == 0 && are_settled && !scaled.empty();
+  if (auto* least = is_one_to_end ? *std::ranges::min_element(scaled, {}, worth) : nullptr;
+      least != nullptr && !least->is_busy) {
     auto row = least->row;
     row.phase = instance_phase::ending;
     least->is_busy = true;

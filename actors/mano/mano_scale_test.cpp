@@ -1,6 +1,7 @@
 // Classes with a scale: how many instances they have, and where, while those are asked to move.
 
 #include "actors/mano/mano_world_test.hpp"
+#include "actors/model/catalogue_keys.hpp"
 
 namespace glocal::actors::testing {
 namespace {
@@ -55,6 +56,30 @@ TEST_CASE("of the instances that ask for an edge so many move as it has room for
   CHECK(running_at(world, "dc2") == 6);
   for (int n = 1; n <= 8; ++n)
     CHECK(world.instance("firewall-" + std::to_string(n)).next_node.empty());
+}
+
+TEST_CASE("a class that is scaled in keeps an instance at another edge, though that is the emptiest") {
+  mano_world world;
+  auto settings = scaled_firewall(1);
+  settings.classes[0].scale->max = 3;
+  (void)world.add_mano("a", settings);
+  const auto want = [&](const char* instances) {
+    REQUIRE(world.execute(store::put_op{store::table::catalogue, model::keys::wanted("firewall"), instances, 0}).ok());
+    world.pass(8s);
+  };
+  want("3");
+  REQUIRE(running_at(world, "dc1") == 2);
+  REQUIRE(running_at(world, "dc2") == 1);
+  auto& ports = world.edges.at("dc1").fast_path.counters->ports;
+  ports[9].flows_now.set(5);
+  ports[11].flows_now.set(5);
+  world.pass(2s);
+  want("2");
+  CHECK(world.candidates("firewall") == std::vector<std::string>{"firewall-2", "firewall-3"});
+  ports[9].flows_now.set(0);
+  world.pass(5s);
+  want("1");
+  CHECK(world.candidates("firewall") == std::vector<std::string>{"firewall-3"});
 }
 
 TEST_CASE("the only instance of a class is drained to move when another one serves, which ends when it has arrived") {
