@@ -19,6 +19,23 @@ bool has_left(const model::vnf_instance& row, const std::string& node, std::uint
   return row.node != node && row.generation >= generation;
 }
 
+/// The others choose by what matters more to the operator: distance, weights, or the same instance again.
+bool wants_even_load(const model::service* service) {
+  return service == nullptr || service->policy.kind == policy::kind::least_loaded ||
+         service->policy.kind == policy::kind::round_robin;
+}
+
+/// Whether the operator has given the instance the weight 0.
+bool shuns(const model::service* service, const std::string& instance) {
+  return service != nullptr && service->policy.kind == policy::kind::weighted &&
+         std::ranges::count(service->policy.weights, policy::instance_weight{instance, 0}) > 0;
+}
+
+/// The share of its flows that is more than an instance carries well; 0 where nobody says how many that is.
+double share_beyond_capacity(const model::class_digest::candidate& of) {
+  return of.capacity > 0 && of.flows > of.capacity ? 1 - of.capacity / static_cast<double>(of.flows) : 0;
+}
+
 /// Load of the candidates of a class, as if all had the capacity of a mean one.
 struct relative_loads {
   std::vector<double> load;
@@ -143,10 +160,10 @@ const std::string* path_steering::class_at(const model::service_path& path, std:
   };
   if (const auto* own = class_of(position))
     return own;
-  const auto known = services_.find(path.service);
-  if (known == services_.end() || known->second.chain.size() != path.instances.size())
+  const auto* service = service_of(path);
+  if (service == nullptr || service->chain.size() != path.instances.size())
     return nullptr;
-  const auto& chain = known->second.chain;
+  const auto& chain = service->chain;
   for (std::size_t i = 0; i < chain.size(); ++i)
     if (const auto* other = class_of(i); other != nullptr && *other != chain[i])
       return nullptr;
@@ -211,31 +228,58 @@ std::optional<path_steering::change> path_steering::repaired(const known_path& k
 }
 
 /// The less loaded of two that are drawn, as new flows are given (actors/policy, least-loaded).
+const model::service* path_steering::service_of(const model::service_path& path) const {
+  const auto known = services_.find(path.service);
+  return known == services_.end() ? nullptr : &known->second;
+}
+
+bool path_steering::crosses(const model::service_path& path, const std::string& node) const {
+  return std::ranges::any_of(path.instances, [&](const auto& name) {
+    const auto known = instances_.find(name);
+    return known != instances_.end() && known->second.node == node;
+  });
+}
+
 std::optional<std::string> path_steering::replacement(const std::string& vnf_class, const known_path& known) {
-  std::vector<std::pair<std::string, double>> usable;
+  struct offered {
+    std::string name;
+    double load = 0;
+    /// At an edge of the path, and with room for as many flows again.
+    bool is_near = false;
+  };
+  std::vector<offered> usable;
   const auto& on_path = known.path.instances;
-  const auto offer = [&](const std::string& name, double load) {
-    if (!is_lost(name, known.path.id) && std::find(on_path.begin(), on_path.end(), name) == on_path.end() &&
-        std::none_of(usable.begin(), usable.end(), [&](const auto& each) { return each.first == name; }))
-      usable.emplace_back(name, load);
+  const auto* service = service_of(known.path);
+  const bool weighs_links = service != nullptr && policy::weighs_links(service->policy.kind);
+  const auto offer = [&](const std::string& name, const std::string& node, double flows, std::uint32_t capacity) {
+    if (is_lost(name, known.path.id) || std::ranges::count(on_path, name) > 0 ||
+        std::ranges::count(usable, name, &offered::name) > 0)
+      return;
+    const auto load = (flows + moved_[name]) / std::max(1u, capacity);
+    usable.push_back({name, load, weighs_links && (capacity == 0 || load <= 0.5) && crosses(known.path, node)});
   };
   if (const auto digest = candidates_.find(vnf_class); digest != candidates_.end())
     for (const auto& candidate : digest->second)
       if (!unreachable_.contains(candidate.node))
-        offer(candidate.instance,
-              (static_cast<double>(candidate.flows) + moved_[candidate.instance]) / std::max(1u, candidate.capacity));
+        offer(candidate.instance, candidate.node, static_cast<double>(candidate.flows), candidate.capacity);
   // Just up, and in no digest yet.
   for (const auto& [name, mine] : here_)
     if (const auto where = instances_.find(name); mine.is_healthy && where != instances_.end() &&
                                                   where->second.vnf_class == vnf_class && where->second.takes_flows())
-      offer(name, moved_[name] / std::max(1u, where->second.capacity));
+      offer(name, where->second.node, 0, where->second.capacity);
+  const auto prefer = [&](const auto& is_better) {
+    if (std::ranges::any_of(usable, is_better))
+      std::erase_if(usable, std::not_fn(is_better));
+  };
+  prefer([&](const offered& each) { return !shuns(service, each.name); });
+  prefer([](const offered& each) { return each.is_near; });
   if (usable.empty())
     return std::nullopt;
   const auto draw = [&] { return &usable[random_.below(static_cast<std::uint32_t>(usable.size()))]; };
   const auto *one = draw(), *other = draw();
-  const auto& chosen = other->second < one->second ? *other : *one;
-  moved_[chosen.first] += 1;
-  return chosen.first;
+  const auto& chosen = other->load < one->load ? *other : *one;
+  moved_[chosen.name] += 1;
+  return chosen.name;
 }
 
 std::vector<path_steering::change> path_steering::balance(const std::string& vnf_class,
@@ -279,7 +323,11 @@ std::vector<path_steering::change> path_steering::balance(const std::string& vnf
     double all_room = 0;
     for (const auto load : loads)
       all_room += room.emplace_back(std::max(0.0, mean - load));
+    auto overload = loads[hot_one] * share_beyond_capacity(candidates[hot_one]);
     for (const auto& [measured, known] : mine) {
+      const auto* service = service_of(known->path);
+      if (overload <= 0 && !wants_even_load(service))
+        continue;
       // Its share of what the instance carries: monitors and switches do not count the same packets.
       const auto load = measured / on_mine * loads[hot_one] / weight[hot_one];
       if (all_room <= 0 || excess <= 0)
@@ -291,13 +339,14 @@ std::vector<path_steering::change> path_steering::balance(const std::string& vnf
       const auto& on = known->path.instances;
       // Moved only if both are nearer to the mean afterwards, taken together.
       if (room[to] <= 0 || load * (weight[hot_one] + weight[to]) / 2 >= excess + room[to] ||
-          unreachable_.contains(candidates[to].node) ||
+          unreachable_.contains(candidates[to].node) || shuns(service, candidates[to].instance) ||
           std::find(on.begin(), on.end(), candidates[to].instance) != on.end())
         continue;
       auto path = known->path;
       std::replace(path.instances.begin(), path.instances.end(), name, candidates[to].instance);
       out.push_back({std::move(path), known->version});
       excess -= load * weight[hot_one];
+      overload -= load * weight[hot_one];
       const auto left = std::max(0.0, room[to] - load * weight[to]);
       all_room -= room[to] - left;
       room[to] = left;

@@ -7,6 +7,7 @@
 // without it. Balance: an instance of a stateless class that carries clearly more than its class's mean gives away
 // whole paths, so many that it has the mean. What all hot ones give together is what the others lack, and each path's
 // new instance is drawn in proportion to that: so edges that act at the same moment on the same state do not herd.
+// Paths of a service whose policy does not seek even load go only while the instance is beyond its capacity.
 // Hysteresis: only after `patient_digests` in a row, and not again until what was moved can be seen.
 //
 // A change names the version it is of: whoever changes a path first wins, the others adopt (DESIGN section 3).
@@ -90,6 +91,9 @@ private:
   /// The class at a position of a path; nullptr when it is gone past, and the path is not of its service as that is
   /// now.
   [[nodiscard]] const std::string* class_at(const model::service_path& path, std::size_t position) const;
+  /// nullptr when it was removed.
+  [[nodiscard]] const model::service* service_of(const model::service_path& path) const;
+  [[nodiscard]] bool crosses(const model::service_path& path, const std::string& node) const;
   [[nodiscard]] std::optional<change> repaired(const known_path& known);
   [[nodiscard]] std::optional<std::string> replacement(const std::string& vnf_class, const known_path& known);
   [[nodiscard]] bool has_successor(const std::string& instance, const std::string& vnf_class) const;

@@ -256,6 +256,58 @@ TEST_CASE("a hot instance of a stateless class gives away whole paths until the 
   }
 }
 
+TEST_CASE("paths stay where a policy wants them that does not seek even load, until their instance is too full") {
+  world w;
+  using policy::kind;
+  const auto chosen = GENERATE(kind::lowest_latency, kind::locality, kind::combined, kind::weighted, kind::consistent);
+  w.it.update("web", std::optional{model::service{"web", 0, 0, {}, {"fw", "opt"}, chosen}});
+  for (model::path_id id = 2; id <= 16; id += 2)
+    w.path(id, {"fw-1", "opt-1"});
+  const auto [capacity, moves] = GENERATE(table<std::uint32_t, std::size_t>({{0, 0}, {80, 0}, {65, 2}, {10, 4}}));
+  w.it.update(
+      model::class_digest{"opt", {{"opt-1", "here", {}, 80, 0, capacity}, {"opt-2", "there", {}, 0, 0, capacity}}});
+  const auto balance = [&] { return w.it.balance("opt", [](model::path_id) { return 10; }).size(); };
+  CHECK(balance() == 0);
+  CHECK(balance() == moves);
+}
+
+TEST_CASE("where distance counts, a path is repaired at an edge that it crosses anyway, if there is room") {
+  world w;
+  const auto chosen = GENERATE(policy::kind::locality, policy::kind::least_loaded);
+  const std::uint64_t flows = GENERATE(100, 900);
+  w.it.update("web", std::optional{model::service{"web", 0, 0, {}, {"fw", "opt"}, chosen}});
+  for (model::path_id id = 2; id <= 64; id += 2)
+    w.path(id, {"fw-1", "opt-2"});
+  w.it.update("fw-3", std::optional{model::vnf_instance{"fw-3", "fw", "far", {}}});
+  w.it.update(model::class_digest{"fw", {{"fw-2", "there", {}, flows, 0, 1000}, {"fw-3", "far", {}, 0, 0, 1000}}});
+  w.it.turned(world::instance("fw-1"), false);
+  const auto changes = w.it.repairs();
+  REQUIRE(changes.size() == 32);
+  const auto is_near = [](const auto& change) { return change.path.instances.front() == "fw-2"; };
+  CHECK(std::ranges::all_of(changes, is_near) == (chosen == policy::kind::locality && flows == 100));
+}
+
+TEST_CASE("an instance of weight 0 gets no path, unless no other works") {
+  world w;
+  model::service web{"web", 0, 0, {}, {"fw", "opt"}, policy::kind::weighted};
+  web.policy.weights = {{"opt-2", 0}, {"fw-2", 0}};
+  w.it.update("web", std::optional{web});
+  for (model::path_id id = 2; id <= 64; id += 2)
+    w.path(id, {"fw-1", "opt-1"});
+  w.it.update(model::class_digest{"opt", {{"opt-1", "here", {}, 320, 0, 10}, {"opt-2", "there", {}, 0, 0, 10}}});
+  for (int digest = 0; digest < path_steering::patient_digests; ++digest)
+    CHECK(w.it.balance("opt", [](model::path_id) { return 10; }).empty());
+
+  const bool has_other = GENERATE(true, false);
+  if (has_other)
+    w.digest("fw", {{"fw-2", 0}, {"fw-3", 100}});
+  w.it.turned(world::instance("fw-1"), false);
+  const auto changes = w.it.repairs();
+  CHECK(changes.size() == 32);
+  for (const auto& change : changes)
+    CHECK(change.path.instances.front() == (has_other ? "fw-3" : "fw-2"));
+}
+
 TEST_CASE("an instance is hot by its packets, however many flows they are of") {
   world w;
   std::map<model::path_id, double> load;
