@@ -62,6 +62,46 @@ TEST_CASE("of a class that is dealt into hands an edge decides from its own, onc
   CHECK(decided(w) == "only");
 }
 
+TEST_CASE("a policy that weighs links has the nearest instances of a large class, whatever the edge's hand has") {
+  world w;
+  w.web.policy = policy::kind::lowest_latency;
+  publish(w, {"dealt", "at-e1", "at-p1", "at-p4"});
+  const auto measure = [&](const std::string& to, double delay_us) {
+    w.put(store::table::links, model::keys::link("e1", to), model::encode(model::link_state{"e1", to, delay_us, 0}));
+    w.pass(100ms);
+  };
+  const auto deal = [&](std::uint32_t hands) {
+    for (auto which = hands; which-- > 0;) {
+      auto full = hand(which, hands, "dealt");
+      full.candidates.resize(model::class_digest::max_candidates, full.candidates.front());
+      for (std::size_t i = 1; i < full.candidates.size(); ++i)
+        full.candidates[i] = {"fw-" + std::to_string(i), "afar", rloc_of_dc, 0, 0};
+      w.put(store::table::digests, model::keys::digest("firewall", which), model::encode(full));
+    }
+    w.pass(100ms);
+  };
+  for (const std::string edge : {"e1", "p1", "p4"})
+    w.put(store::table::digests, model::keys::digest_at("firewall", edge),
+          model::encode(hand(0, 1, "at-" + edge, edge)));
+  w.put(store::table::digests, model::keys::digest_at("firewall-2", "e1"),
+        model::encode(hand(0, 1, "another class's", "e1")));
+  for (const auto& [edge, delay_us] : std::map<std::string, double>{
+           {"p1", 1000}, {"p2", 2000}, {"p3", 3000}, {"p4", 4000}, {"dc", 50'000}, {"afar", 90'000}})
+    measure(edge, delay_us);
+  deal(2);
+  CHECK(decided(w) == "at-e1");
+  w.execute(store::erase_op{store::table::digests, model::keys::digest_at("firewall", "e1"), {}});
+  w.pass(100ms);
+  CHECK(decided(w) == "at-p1");
+  measure("p1", 30'000);
+  CHECK(decided(w) == "at-p4");
+  w.execute(store::erase_op{store::table::links, model::keys::link("e1", "p4"), {}});
+  measure("p1", 4000);
+  CHECK(decided(w) == "at-p1");
+  deal(1);
+  CHECK(decided(w) == "dealt");
+}
+
 TEST_CASE("measured links reach a policy that weighs them") {
   world w;
   w.web.policy = policy::kind::lowest_latency;

@@ -137,12 +137,17 @@ void service_module::follow_hand(const std::string& vnf_class, std::uint32_t han
 
 void service_module::take(const model::class_digest& digest, store::revision version) {
   auto& known = digests_[digest.vnf_class];
-  known.candidates.clear();
-  for (const auto& candidate : digest.candidates)
-    known.candidates.push_back(candidate.instance);
   known.version = version;
   known.received = clock().now();
-  chooser_.update(digest);
+  policy::weighs_links(settings_.service.policy.kind) ? offer(near_.with(digest)) : offer(digest);
+}
+
+void service_module::offer(const model::class_digest& candidates) {
+  auto& names = digests_[candidates.vnf_class].candidates;
+  names.clear();
+  for (const auto& each : candidates.candidates)
+    names.push_back(each.instance);
+  chooser_.update(candidates);
 }
 
 void service_module::follow_class(const watch_event& event) {
@@ -159,15 +164,19 @@ void service_module::follow_link(const watch_event& event) {
   if (event.entry.key.starts_with(model::keys::shared_link(settings_.edge, "")))
     return; // a copy, which goes with this edge's last instance
   if (event.what == watch_event::kind::put) {
-    if (const auto link = model::decode<model::link_state>(event.entry.value))
-      chooser_.update(*link);
-    else
-      note_error("a malformed link under " + event.entry.key);
+    const auto link = model::decode<model::link_state>(event.entry.value);
+    if (!link)
+      return note_error("a malformed link under " + event.entry.key);
+    chooser_.update(*link);
+    if (link->from == settings_.edge)
+      near_.measured(link->to, price_us(*link));
   } else if (event.what == watch_event::kind::erase) {
     const auto& copies = model::keys::all_shared_links;
     const auto key = event.entry.key.substr(event.entry.key.starts_with(copies) ? copies.size() : 0);
     if (const auto slash = key.find('/'); slash != std::string::npos)
       chooser_.erase_link(key.substr(0, slash), key.substr(slash + 1));
+    if (const auto own = model::keys::link(settings_.edge, ""); key.starts_with(own))
+      near_.measured(key.substr(own.size()), std::nullopt);
   }
 }
 

@@ -20,6 +20,7 @@
 #include "actors/edge/flow_memory.hpp"
 #include "actors/edge/left_rows.hpp"
 #include "actors/edge/messages.hpp"
+#include "actors/edge/near_instances.hpp"
 #include "actors/edge/path_crossings.hpp"
 #include "actors/model/codec.hpp"
 #include "actors/store/actor_store.hpp"
@@ -111,6 +112,7 @@ private:
   /// Watches the hand of a class that is this edge's.
   void follow_hand(const std::string& vnf_class, std::uint32_t hands);
   void take(const model::class_digest& digest, store::revision version);
+  void offer(const model::class_digest& candidates);
   void follow_link(const store::watch_event& event);
   void follow_class(const store::watch_event& event);
   void decide(const packet_in_batch& batch);
@@ -195,6 +197,7 @@ private:
   const std::shared_ptr<runtime::directory> directory_;
   actor_store store_;
   chain_chooser chooser_;
+  near_instances near_{store_, settings_.edge, [this](const auto& candidates) { offer(candidates); }};
   /// Of this service, as published.
   chain_paths paths_;
   /// The places in the chain of classes that rewrite; and of all services, counted from when there first is one.

@@ -43,6 +43,10 @@ inline constexpr std::string_view all_vnf_classes = "class/";
 [[nodiscard]] inline std::string digest(std::string_view vnf_class, std::uint32_t hand = 0) {
   return (hand == 0 ? std::string{} : std::to_string(hand) + "/") + std::string{vnf_class};
 }
+/// Of a class that is dealt into hands, the least loaded instances at one edge.
+[[nodiscard]] inline std::string digest_at(std::string_view vnf_class, std::string_view edge) {
+  return "@" + std::string{edge} + "/" + std::string{vnf_class};
+}
 
 /// Table `links`: who measured, and to where.
 [[nodiscard]] inline std::string link(std::string_view from, std::string_view to) {

@@ -14,6 +14,30 @@ namespace glocal::actors {
 
 using store::watch_event;
 
+namespace {
+
+/// Of four edges they fill half of what a policy chooses from.
+constexpr std::size_t most_at_an_edge = 8;
+
+/// The rows that a class of these candidates has for its edges, by key; none unless it is dealt.
+std::map<std::string, std::string> rows_by_edge(const std::string& vnf_class,
+                                                const std::vector<model::class_digest::candidate>& least_loaded_first) {
+  std::map<std::string, std::string> out;
+  if (policy::hands_for(least_loaded_first.size()) == 1)
+    return out;
+  std::map<std::string_view, model::class_digest> digests;
+  for (const auto& each : least_loaded_first)
+    if (auto& there = digests[each.node].candidates; there.size() < most_at_an_edge)
+      there.push_back(each);
+  for (auto& [edge, digest] : digests) {
+    digest.vnf_class = vnf_class;
+    out.emplace(model::keys::digest_at(vnf_class, edge), model::encode(digest));
+  }
+  return out;
+}
+
+} // namespace
+
 digest_actor::digest_actor(caf::actor_config& config, digest_settings settings, caf::actor client)
     : runtime::observed_actor{config, "digests", "store/digests"}, settings_{std::move(settings)}, store_{*this,
                                                                                                           std::move(
@@ -47,11 +71,12 @@ void digest_actor::watch(store::table of, void (digest_actor::*on_change)(const 
 
 void digest_actor::on_digest(const watch_event& event) {
   const auto& key = event.entry.key;
-  if (event.what == watch_event::kind::put)
-    stored_[key] = event.entry.value;
-  else
-    stored_.erase(key);
   const auto vnf_class = key.substr(key.find('/') + 1); // all of it for a first hand
+  auto& rows = key.starts_with('@') ? stored_by_edge_[vnf_class] : stored_;
+  if (event.what == watch_event::kind::put)
+    rows[key] = event.entry.value;
+  else
+    rows.erase(key);
   const auto known = classes_.find(vnf_class);
   if (known == classes_.end())
     return;
@@ -142,6 +167,14 @@ void digest_actor::publish(const std::string& vnf_class, class_state& state) {
     classes_.at(vnf_class).writes = false; // it may be cut off, and know less and less
     stand_by(vnf_class);
   };
+  const auto by_edge = rows_by_edge(vnf_class, all);
+  const auto& were = stored_by_edge_[vnf_class];
+  for (const auto& [key, value] : by_edge)
+    if (const auto was = were.find(key); was == were.end() || was->second != value)
+      store_.put(store::table::digests, key, value, 0, done);
+  for (const auto& [key, value] : were)
+    if (!by_edge.contains(key))
+      store_.erase(store::table::digests, key, done);
   // The first hand says how many there are, so the others are there before it and go after it.
   const auto count = static_cast<std::uint32_t>(hands.size());
   for (auto hand = count; hand-- > 0;) {
@@ -194,8 +227,12 @@ bool digest_actor::is_stored(const std::string& vnf_class, const candidates& wan
     std::ranges::sort(some, {}, &model::class_digest::candidate::instance);
     return some;
   };
-  return !stored_.contains(model::keys::digest(vnf_class, static_cast<std::uint32_t>(hands))) &&
-         by_name(std::move(found)) == by_name(wanted);
+  if (stored_.contains(model::keys::digest(vnf_class, static_cast<std::uint32_t>(hands))) ||
+      by_name(std::move(found)) != by_name(wanted))
+    return false;
+  const auto by_edge = rows_by_edge(vnf_class, wanted);
+  const auto were = stored_by_edge_.find(vnf_class);
+  return were == stored_by_edge_.end() ? by_edge.empty() : were->second == by_edge;
 }
 
 digest_actor::candidates digest_actor::candidates_of(const class_state& state) const {

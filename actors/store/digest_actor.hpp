@@ -1,7 +1,8 @@
 #pragma once
 // Condenses table `status` into table `digests`: per VNF class the healthy instances, least loaded first, dealt into
 // hands of at most class_digest::max_candidates (actors/policy/deal.hpp). This is what edges watch, one hand each, so
-// that 10,000 instances do not talk to 1,000 edges.
+// that 10,000 instances do not talk to 1,000 edges. A class with several hands also has a row for each edge with
+// instances of it (actors/edge/near_instances.hpp).
 //
 // One per store node. Each knows all classes, and compares what table `digests` has with what it should have. The first
 // in the ring's order for a class's key writes about once a second while they differ. The others stand by: one that
@@ -64,7 +65,7 @@ private:
   void on_instance(const store::watch_event& event);
   void mark(const std::string& vnf_class, bool is_urgent = false);
   void publish();
-  /// Writes its hands, and erases those that are no more.
+  /// Writes its rows, and erases those that are no more.
   void publish(const std::string& vnf_class, class_state& state);
   void stand_by(const std::string& vnf_class);
   void take_over();
@@ -78,8 +79,9 @@ private:
   actor_store store_;
   /// Those that have had a status.
   std::map<std::string, class_state> classes_;
-  /// Table `digests`.
+  /// Table `digests`: the hands, and by class the rows for its edges.
   std::map<std::string, std::string> stored_;
+  std::map<std::string, std::map<std::string, std::string>> stored_by_edge_;
   /// Tables whose watches have not been live yet, and those whose watches are not now.
   std::set<store::table> unread_, doubtful_;
   /// Classes that another is to write, and since when it has not.

@@ -263,6 +263,39 @@ TEST_CASE_METHOD(digest_cluster, "a class with more instances than a digest hold
   CHECK(!hand_of(1));
 }
 
+TEST_CASE_METHOD(digest_cluster,
+                 "a class that is dealt has a row for each edge, with its least loaded instances there") {
+  const auto name_of = [](std::uint64_t i) { return "fw-" + std::to_string(i); };
+  for (std::uint64_t i = 0; i < 68; ++i) {
+    place(name_of(i), "fw", i < 66 ? "dc" : "pop" + std::to_string(i));
+    report(name_of(i), "fw", 100 - i);
+  }
+  const auto at = [&](const std::string& edge) {
+    sim.advance(5s);
+    const auto value = store::contract_probe{*this}.value(table::digests, model::keys::digest_at("fw", edge));
+    std::string out;
+    if (const auto digest = model::decode<model::class_digest>(value))
+      for (const auto& each : digest->candidates)
+        out += each.instance + " ";
+    return value.empty() ? "none" : out;
+  };
+  CHECK(at("dc") == "fw-65 fw-64 fw-63 fw-62 fw-61 fw-60 fw-59 fw-58 ");
+  CHECK(at("pop66") == "fw-66 ");
+  const auto written = sum("written");
+  CHECK(at("pop67") == "fw-67 ");
+  CHECK(sum("written") == written);
+
+  user->execute({store::erase_op{table::digests, model::keys::digest_at("fw", "pop67"), {}}}, [](auto) {});
+  CHECK(at("pop67") == "fw-67 ");
+  end_digests(writers_of("fw").front());
+  report("fw-66", "fw", 0, false, 2);
+  CHECK(at("pop66") == "none");
+  for (std::uint64_t i = 0; i < 3; ++i)
+    report(name_of(i), "fw", 0, false, 2);
+  CHECK(at("dc") == "none");
+  CHECK(at("pop67") == "none");
+}
+
 TEST_CASE_METHOD(digest_cluster, "where capacities are known, load is measured by them") {
   place("fw-1", "fw", "dc1");
   place("fw-2", "fw", "dc1");
