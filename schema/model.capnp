@@ -172,6 +172,7 @@ struct ClassDigest {
   candidates @1 :List(Candidate);
   hand @2 :UInt32;
   hands @3 :UInt32 = 1;
+  dealt @4 :UInt32;
 
   struct Candidate {
     instance @0 :Text;

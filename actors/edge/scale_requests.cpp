@@ -1,6 +1,7 @@
 #include "actors/edge/scale_requests.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace glocal::actors {
 namespace {
@@ -14,10 +15,12 @@ class_load load_of(const model::class_digest& digest, std::uint32_t capacity) {
     out.flows += each.flows;
     sum += each.capacity > 0 ? each.capacity : capacity;
   }
-  if (out.instances > 0)
-    out.capacity = static_cast<std::uint32_t>(sum / out.instances);
-  out.instances *= digest.hands;
-  out.flows *= digest.hands;
+  if (out.instances == 0)
+    return out;
+  out.capacity = static_cast<std::uint32_t>(sum / out.instances);
+  // Hands differ by one, by chance: a number that changes with each digest would never be steady for long enough.
+  const auto in_hand = std::exchange(out.instances, digest.dealt != 0 ? digest.dealt : out.instances * digest.hands);
+  out.flows = out.flows * out.instances / in_hand;
   return out;
 }
 

@@ -81,3 +81,21 @@ TEST_CASE("edges that have an instance of a class ask for the same number, once"
   now += 15s;
   CHECK(here.due(now) == requests{{"opt", 2, 17}});
 }
+
+TEST_CASE("a class that is dealt is scaled by the number of all its instances, whichever share the first hand has") {
+  scale_requests here{"here"};
+  model::vnf_class large;
+  large.name = "fw";
+  large.capacity = 100;
+  large.scale = {1, 200, 50};
+  here.update("fw", large);
+  const auto [flows, wanted] = GENERATE(table<std::uint64_t, std::uint32_t>({{1, 64}, {100, 130}}));
+  std::vector<scale_requests::request> due;
+  for (int second = 0; second < 20 && due.empty(); ++second) {
+    model::class_digest first{"fw", {}, 0, 2, 65};
+    first.candidates.resize(second % 2 == 0 ? 32 : 33, {"fw-1", "here", {}, flows});
+    here.update(first);
+    due = here.due(scaler::time_point{std::chrono::seconds{second}});
+  }
+  CHECK(due == std::vector<scale_requests::request>{{"fw", wanted}});
+}

@@ -59,6 +59,7 @@ instance_status read(schema::InstanceStatus::Reader in) {
 void write(schema::ClassDigest::Builder out, const class_digest& value) {
   out.setHand(value.hand);
   out.setHands(value.hands);
+  out.setDealt(value.dealt);
   out.setVnfClass(text(value.vnf_class));
   auto candidates = out.initCandidates(static_cast<unsigned>(value.candidates.size()));
   for (unsigned i = 0; i < value.candidates.size(); ++i) {
@@ -77,6 +78,7 @@ class_digest read(schema::ClassDigest::Reader in) {
   out.vnf_class = read(in.getVnfClass());
   out.hand = in.getHand();
   out.hands = in.getHands();
+  out.dealt = in.getDealt();
   if (in.getCandidates().size() > class_digest::max_candidates || out.hand >= out.hands)
     throw malformed{};
   for (const auto candidate : in.getCandidates())

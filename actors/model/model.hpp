@@ -284,6 +284,8 @@ struct class_digest {
   std::vector<candidate> candidates;
   /// A class with more instances is dealt into hands of at most `max_candidates`: which this is, and of how many.
   std::uint32_t hand = 0, hands = 1;
+  /// Candidates in all hands together; 0 where that is not said.
+  std::uint32_t dealt = 0;
 
   bool operator==(const class_digest&) const = default;
 };

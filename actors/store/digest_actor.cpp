@@ -178,7 +178,7 @@ void digest_actor::publish(const std::string& vnf_class, class_state& state) {
   // The first hand says how many there are, so the others are there before it and go after it.
   const auto count = static_cast<std::uint32_t>(hands.size());
   for (auto hand = count; hand-- > 0;) {
-    model::class_digest digest{vnf_class, {}, hand, count};
+    model::class_digest digest{vnf_class, {}, hand, count, static_cast<std::uint32_t>(all.size())};
     for (const auto place : hands[hand])
       digest.candidates.push_back(all[place]);
     state.written = model::encode(digest);

@@ -242,6 +242,7 @@ TEST_CASE_METHOD(digest_cluster, "a class with more instances than a digest hold
     REQUIRE(digest);
     CHECK(digest->hand == hand);
     CHECK(digest->hands == 2);
+    CHECK(digest->dealt == 80);
     REQUIRE(digest->candidates.size() == 40);
     double flows = 0;
     for (const auto& each : digest->candidates) {
