@@ -104,12 +104,12 @@ public:
     }
     return unexpected{int{interrupted}};
   }
-  /// Asks all nodes what they serve. @return how many slots the store has; 0 when nobody says so.
+  /// Asks the store nodes what they serve. @return how many slots the store has; 0 when nobody says so.
   std::uint64_t look() {
     std::uint64_t slots = 0;
     std::map<std::uint64_t, std::uint64_t> epochs;
     primaries_.clear();
-    for (const auto& one : ask_all(state_, "/api/v1/store/status")) {
+    for (const auto& one : ask_nodes(state_, nodes_with_store(state_), "/api/v1/store/status")) {
       on_etcd_ = on_etcd_ || at(one.body, {"etcd"}).is_string();
       const auto& count = at(one.body, {"slot_count"});
       if (count.is_number_unsigned())

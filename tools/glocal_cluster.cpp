@@ -132,10 +132,9 @@ found_cluster find_by_file(const fs::path& file, const std::vector<node::cluster
   }
   out.cluster = config->name;
   out.phase = node::cluster_phase::running;
-  for (const auto& each : config->nodes) {
+  for (const auto& each : config->nodes)
     out.nodes.push_back(each.name);
-    out.addresses.emplace(each.name, node::locate(*config, each));
-  }
+  out.addresses = node::locate_nodes(*config);
   return {std::move(out), done};
 }
 

@@ -88,13 +88,14 @@ int show_written(const store_options& options, const store_nodes::reply& reply) 
 
 } // namespace
 
-std::optional<store_nodes> store_nodes::find(const store_options& options, int& code) {
+std::optional<store_nodes> store_nodes::find(const store_options& options, int& code, among which) {
   const auto found = find_running(options.cluster);
   if (!found.state) {
     code = found.code;
     return std::nullopt;
   }
-  auto nodes = nodes_meant(*found.state, options.node);
+  auto nodes = which == among::with_store && options.node.empty() ? nodes_with_store(*found.state)
+                                                                  : nodes_meant(*found.state, options.node);
   if (!nodes || nodes->empty()) {
     code = usage;
     return std::nullopt;

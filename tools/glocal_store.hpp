@@ -61,6 +61,8 @@ struct store_status_options {
 };
 int store_status(const store_status_options& options);
 
+/// Those that have the role by the cluster file, or of which that says nothing.
+[[nodiscard]] std::vector<std::string> nodes_with_store(const node::cluster_state& state);
 /// What its store nodes say.
 [[nodiscard]] store_health ask_health(const node::cluster_state& state);
 
@@ -80,9 +82,11 @@ int store_rebalance(const store_steer_options& options);
 /// The nodes of a running cluster as one way to its store.
 class store_nodes {
 public:
+  enum class among { all, with_store };
   /// It begins with a node that has just answered, if one has. Nothing, and the reason printed, when there is no such
   /// cluster or node.
-  [[nodiscard]] static std::optional<store_nodes> find(const store_options& options, int& code);
+  [[nodiscard]] static std::optional<store_nodes> find(const store_options& options, int& code,
+                                                       among which = among::all);
 
   struct reply {
     int status = 0;
@@ -99,6 +103,7 @@ public:
   [[nodiscard]] node::node_address address() const;
   /// The present node failed: another one is next.
   void next() { at_ = (at_ + 1) % nodes_.size(); }
+  [[nodiscard]] std::size_t size() const { return nodes_.size(); }
   [[nodiscard]] const std::string& name() const { return nodes_[at_]; }
   [[nodiscard]] const node::cluster_state& state() const { return state_; }
 

@@ -84,13 +84,13 @@ int wait_for_moves(const node::cluster_state& state, double timeout_s) {
 
 int steer(const store_steer_options& options, const std::string& target, const json& body, const std::string& nothing) {
   int code = done;
-  auto nodes = store_nodes::find(options.how, code);
+  auto nodes = store_nodes::find(options.how, code, store_nodes::among::with_store);
   if (!nodes)
     return code;
   watch_signals();
   store_nodes::reply reply;
   // Both may be said twice. Nodes without the role say so.
-  for (std::size_t tries = 0; tries < nodes->state().nodes.size(); ++tries) {
+  for (std::size_t tries = 0; tries < nodes->size(); ++tries) {
     reply = nodes->call(target, body.dump(), true);
     if (reply.status != 421)
       break;

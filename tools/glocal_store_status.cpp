@@ -108,16 +108,20 @@ int once(const store_status_options& options, const node::cluster_state& state) 
 
 } // namespace
 
-store_health ask_health(const node::cluster_state& state) {
+std::vector<std::string> nodes_with_store(const node::cluster_state& state) {
   const auto config = node::load_cluster_file(state.config.string());
-  std::map<std::string, json> reports;
-  std::vector<std::string> asked;
+  std::vector<std::string> out;
   for (const auto& name : state.nodes) {
     const auto* known = config ? config->find_node(name) : nullptr;
     if (known == nullptr || known->has(node::role::store))
-      asked.push_back(name);
+      out.push_back(name);
   }
-  for (auto& one : ask_nodes(state, asked, "/api/v1/store/status")) {
+  return out;
+}
+
+store_health ask_health(const node::cluster_state& state) {
+  std::map<std::string, json> reports;
+  for (auto& one : ask_nodes(state, nodes_with_store(state), "/api/v1/store/status")) {
     // Without the file it is not known who should have the role: those say that they have not.
     if (one.status == 404)
       continue;

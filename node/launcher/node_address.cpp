@@ -41,15 +41,9 @@ std::optional<fs::path> socket_in(const fs::path& run, const std::string& node) 
   return std::nullopt;
 }
 
-} // namespace
-
-std::string to_string(const node_address& where) {
-  return where.tcp                ? (where.authority ? "https://" : "http://") + to_string(*where.tcp)
-         : where.obstacle.empty() ? where.socket.string()
-                                  : where.obstacle;
-}
-
-node_address locate(const cluster_config& cluster, const node_config& node) {
+/// @param authority of all nodes; loaded for the first that needs it, as that takes a millisecond.
+node_address locate(const cluster_config& cluster, const node_config& node,
+                    std::shared_ptr<const runtime::tls_context>& authority) {
   const auto chosen = from_environment("GLOCAL_RUN_DIR");
   const auto run = chosen.empty() ? daemons_run_directory : fs::absolute(chosen);
   // A node of that name here may be another cluster's; and 127.0.0.1 is every machine's.
@@ -72,22 +66,41 @@ node_address locate(const cluster_config& cluster, const node_config& node) {
     }
     out.token = std::move(*token);
   }
-  if (cluster.uses_tls(*node.api)) {
+  if (cluster.uses_tls(*node.api) && !authority) {
     const auto own = from_environment("GLOCAL_CA_FILE");
-    auto authority = runtime::tls_context::load_authority(
+    auto loaded = runtime::tls_context::load_authority(
         own.empty() ? certificate_files(cluster.security.certificates, node.name).authority : fs::path{own},
         cluster.name);
-    if (!authority) {
-      out.obstacle = "its authority: " + authority.error().front().file.string() + ": " +
-                     authority.error().front().reason + "; $GLOCAL_CA_FILE may name a copy";
+    if (!loaded) {
+      out.obstacle = "its authority: " + loaded.error().front().file.string() + ": " + loaded.error().front().reason +
+                     "; $GLOCAL_CA_FILE may name a copy";
       return out;
     }
-    out.authority = std::move(*authority);
+    authority = std::move(*loaded);
+  }
+  if (cluster.uses_tls(*node.api)) {
+    out.authority = authority;
     out.node = node.name;
   }
   out.tcp = node.api->listen;
   if (out.tcp->address.is_unspecified())
     out.tcp->address = node.control.address;
+  return out;
+}
+
+} // namespace
+
+std::string to_string(const node_address& where) {
+  return where.tcp                ? (where.authority ? "https://" : "http://") + to_string(*where.tcp)
+         : where.obstacle.empty() ? where.socket.string()
+                                  : where.obstacle;
+}
+
+std::map<std::string, node_address> locate_nodes(const cluster_config& cluster) {
+  std::map<std::string, node_address> out;
+  std::shared_ptr<const runtime::tls_context> authority;
+  for (const auto& node : cluster.nodes)
+    out.emplace(node.name, locate(cluster, node, authority));
   return out;
 }
 

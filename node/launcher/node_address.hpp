@@ -5,6 +5,7 @@
 #include "runtime/tls_context.hpp"
 
 #include <filesystem>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -32,8 +33,8 @@ struct node_address {
 /// For messages: never the token.
 [[nodiscard]] std::string to_string(const node_address& where);
 
-/// Of a node that `glocal up` has not started: its socket where it runs on this machine, else its `api`.
+/// Of nodes that `glocal up` has not started, by name: the socket of one that runs on this machine, else its `api`.
 /// Reads $GLOCAL_RUN_DIR, $GLOCAL_TOKEN_FILE, $GLOCAL_CA_FILE, and the files of token and authority.
-[[nodiscard]] node_address locate(const cluster_config& cluster, const node_config& node);
+[[nodiscard]] std::map<std::string, node_address> locate_nodes(const cluster_config& cluster);
 
 } // namespace glocal::node

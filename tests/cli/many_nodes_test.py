@@ -25,11 +25,11 @@ SESSION, PAGE = 7, 1000
 
 
 def cluster_file(port):
-    lines = ["cluster: many", "management: 127.0.0.0/8", "underlay: {routers: [r]}", "nodes:",
-             f"  - {{name: s1, roles: [store, mano], control: '127.2.0.1:7400', api: {{listen: '127.2.0.1:{port}'}}}}"]
+    lines = ["cluster: many", "management: 127.0.0.0/8", "underlay: {routers: [r]}", "nodes:"]
     for number, (name, address) in enumerate(ADDRESSES.items()):
         lines.append(f"  - {{name: {name}, roles: [edge], control: '{address}:7400', api: {{listen: '{address}:{port}'}},"
                      f" underlay: {{router: r, rloc: 'fd00:{number + 1}::2/64', gateway: 'fd00:{number + 1}::1'}}}}")
+    lines.append(f"  - {{name: s1, roles: [store, mano], control: '127.2.0.1:7400', api: {{listen: '127.2.0.1:{port}'}}}}")
     return "\n".join(lines) + "\n"
 
 
@@ -111,6 +111,11 @@ class ManyNodes(unittest.TestCase):
                 self.glocal(answer, *words)
                 self.assertEqual(in_vain, [])
                 self.assertEqual([self.nodes.asked[node, last_page] for node in ADDRESSES], [1] * len(ADDRESSES))
+
+    def test_no_edge_is_asked_what_only_store_nodes_can_do(self):
+        for words, code in ((["drain", "s1"], 0), (["rebalance"], 0), (["backup", self.directory / "backup"], 5)):
+            self.glocal(usual, "store", *words, expect=code)
+            self.assertEqual({node for node, page in self.nodes.asked}, {"s1"})
 
     def way_of_packet(self, answer):
         return json.loads(self.glocal(answer, "trace", "--live", "any", "--count", "1", "--for", "200", "-o", "json"))["packets"][0]["nodes"]
