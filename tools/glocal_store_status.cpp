@@ -41,7 +41,7 @@ std::string shown_bytes(std::uint64_t bytes) {
 std::string failures(const slot_health& slot) {
   std::string out;
   for (const auto& [node, why] : slot.failures)
-    (out += out.empty() ? "" : "; ") += node + ": " + why;
+    out.append(out.empty() ? "" : "; ").append(node).append(": ").append(why);
   return out.empty() ? "-" : out;
 }
 

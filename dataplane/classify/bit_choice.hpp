@@ -28,7 +28,7 @@ inline const bool has_pext = __builtin_cpu_supports("bmi2") != 0;
 [[nodiscard]] inline std::uint64_t extract(std::uint64_t value, std::uint64_t mask) noexcept {
   if (!has_pext) [[unlikely]]
     return extract_bits(value, mask);
-  std::uint64_t out;
+  std::uint64_t out = 0;
   asm("pext %2, %1, %0" : "=r"(out) : "r"(value), "r"(mask));
   return out;
 }
