@@ -48,7 +48,11 @@ caf::behavior digest_actor::make_behavior() {
   watch(store::table::digests, &digest_actor::on_digest);
   watch(store::table::instances, &digest_actor::on_instance);
   watch(store::table::status, &digest_actor::on_status);
-  return caf::message_handler{[this](runtime::tick_atom) { publish(); }, [this](runtime::sweep_atom) { take_over(); }}
+  return caf::message_handler{
+      [this](runtime::tick_atom) { publish(dirty_); },
+      [this](runtime::wake_atom) { publish(urgent_); },
+      [this](runtime::sweep_atom) { take_over(); },
+  }
       .or_else(store_.handler());
 }
 
@@ -138,17 +142,15 @@ void digest_actor::mark(const std::string& vnf_class, bool is_urgent) {
   is_urgent |= !stored_.contains(model::keys::digest(vnf_class));
   if (const auto& state = classes_.at(vnf_class); !state.writes || (state.rank > 0 && !is_urgent))
     return stand_by(vnf_class);
-  dirty_.insert(vnf_class);
-  if (is_urgent ? std::exchange(is_urgent_, true) : publish_pending_)
-    return;
-  // One that was under way already comes for what is new by then, or for nothing.
-  publish_pending_ = true;
-  delayed_send(this, is_urgent ? settings_.urgent_pace : settings_.pace, runtime::tick_atom_v);
+  auto& due = is_urgent ? urgent_ : dirty_;
+  if (due.empty())
+    is_urgent ? delayed_send(this, settings_.urgent_pace, runtime::wake_atom_v)
+              : delayed_send(this, settings_.pace, runtime::tick_atom_v);
+  due.insert(vnf_class);
 }
 
-void digest_actor::publish() {
-  publish_pending_ = is_urgent_ = false;
-  for (const auto& vnf_class : std::exchange(dirty_, {}))
+void digest_actor::publish(std::set<std::string>& due) {
+  for (const auto& vnf_class : std::exchange(due, {}))
     if (auto& state = classes_.at(vnf_class); state.writes)
       publish(vnf_class, state);
 }

@@ -64,7 +64,7 @@ private:
   void on_status(const store::watch_event& event);
   void on_instance(const store::watch_event& event);
   void mark(const std::string& vnf_class, bool is_urgent = false);
-  void publish();
+  void publish(std::set<std::string>& due);
   /// Writes its rows, and erases those that are no more.
   void publish(const std::string& vnf_class, class_state& state);
   void stand_by(const std::string& vnf_class);
@@ -87,8 +87,10 @@ private:
   /// Classes that another is to write, and since when it has not.
   std::map<std::string, store::timestamp> awaited_;
   std::map<std::string, model::vnf_instance> instances_;
-  std::set<std::string> dirty_;
-  bool publish_pending_ = false, is_urgent_ = false, is_standing_by_ = false;
+  /// Classes to be written at `pace`, and at `urgent_pace`. Each set has one timer while it is not empty: were either
+  /// to begin the other's anew, every failure would leave one more running for as long as loads change.
+  std::set<std::string> dirty_, urgent_;
+  bool is_standing_by_ = false;
   std::uint64_t written_ = 0, failures_ = 0, take_overs_ = 0;
 };
 

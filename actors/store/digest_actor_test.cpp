@@ -117,6 +117,26 @@ TEST_CASE_METHOD(digest_cluster, "new flows are kept off an instance that went d
   CHECK(digest("fw") == "fw-2@dc2:2 ");
 }
 
+TEST_CASE_METHOD(digest_cluster, "however many instances have failed before, a digest is written once a second") {
+  place("fw-1", "fw", "dc1");
+  place("fw-2", "fw", "dc2");
+  std::uint64_t sequence = 0;
+  const auto report_loads = [&](int times) {
+    for (; times > 0; --times, sim.advance(20ms)) {
+      ++sequence;
+      report("fw-1", "fw", sequence, true, sequence);
+    }
+  };
+  for (int failures = 0; failures < 10; ++failures)
+    for (const bool is_healthy : {true, false}) {
+      report("fw-2", "fw", 0, is_healthy, ++sequence);
+      report_loads(7);
+    }
+  const auto before = sum("written");
+  report_loads(500);
+  CHECK(sum("written") - before == Approx(10).margin(1));
+}
+
 TEST_CASE_METHOD(digest_cluster, "one node writes a class's digest, and only when it changed") {
   place("fw-1", "fw", "dc1");
   for (std::uint64_t i = 1; i <= 5; ++i) {
