@@ -10,6 +10,14 @@ bool contains(std::string_view value, std::string_view text) noexcept {
   return value.find(text) != std::string_view::npos;
 }
 
+/// A slash ends the name of an edge, or the number of a hand: without it one would hear of a thousand.
+std::string prefix_of_feed(const std::string& wanted, std::size_t feeds) {
+  if (feeds < shared_watches::most_narrow_feeds)
+    return wanted;
+  const auto slash = feeds < 4 * shared_watches::most_narrow_feeds ? wanted.find('/') : std::string::npos;
+  return wanted.substr(0, slash == std::string::npos ? 1 : slash + 1);
+}
+
 } // namespace
 
 shared_watches::joined shared_watches::join(const member& who, const interest& wanted) {
@@ -22,7 +30,7 @@ shared_watches::joined shared_watches::join(const member& who, const interest& w
   for (std::size_t length = 0; length <= prefix.size() && widest == known.end(); ++length)
     widest = known.find(std::string_view{prefix}.substr(0, length));
   if (widest == known.end()) {
-    out.opens = {next_feed_++, known.size() < most_narrow_feeds ? prefix : prefix.substr(0, 1)};
+    out.opens = {next_feed_++, prefix_of_feed(prefix, known.size())};
     widest = known.emplace(out.opens->prefix, out.opens->id).first;
     feeds_.emplace(out.opens->id, feed{of, out.opens->prefix});
   }

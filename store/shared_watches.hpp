@@ -22,8 +22,9 @@ namespace glocal::store {
 
 class shared_watches {
 public:
-  /// So many feeds of a table have just the prefix that was asked for. Further ones have only its first character,
-  /// and bring rows that nobody may want.
+  /// So many feeds of a table have just the prefix that was asked for. Further ones end with its first slash, and
+  /// have only its first character where there is none, or from four times as many on: they bring rows that nobody
+  /// wants.
   static constexpr std::size_t most_narrow_feeds = 32;
 
   /// A watcher, and its own number for the watch.

@@ -98,3 +98,14 @@ TEST_CASE_METHOD(sharing, "watches of a thousand rows take a few feeds, and thos
   }
   CHECK(all.feed_count() == shared_watches::most_narrow_feeds + 2);
 }
+
+TEST_CASE("who has many feeds still hears of a few edges only, and has no feed for each of a thousand") {
+  shared_watches all;
+  for (watch_id each = 0; each < 100; ++each)
+    (void)all.join({1, each}, {table::digests, "class-" + std::to_string(1000 + each)});
+  CHECK(all.join({2, 1}, {table::digests, "@pop-1/firewall"}).opens.value().prefix == "@pop-1/");
+  CHECK_FALSE(all.join({2, 2}, {table::digests, "@pop-1/nat"}).opens);
+  for (watch_id each = 0; each < 1000; ++each)
+    (void)all.join({3, each}, {table::digests, "@pop-" + std::to_string(each) + "/nat"});
+  CHECK(all.feed_count() == 4 * shared_watches::most_narrow_feeds + 1);
+}
