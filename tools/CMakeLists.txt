@@ -1,7 +1,7 @@
 # What is shown, apart from where it comes from.
 glocal_library(glocal_views
   SOURCES actor_rows.cpp actors_view.cpp event_reader.cpp glocal_cells.cpp glocal_table.cpp store_health.cpp trace_text.cpp trace_view.cpp traffic_view.cpp
-  LINKS glocal_classify nlohmann_json::nlohmann_json simdjson::simdjson)
+  LINKS glocal_classify glocal_policy nlohmann_json::nlohmann_json simdjson::simdjson)
 glocal_test(views_test SOURCES actors_view_test.cpp event_reader_test.cpp store_health_test.cpp trace_view_test.cpp traffic_view_test.cpp LINKS glocal_views)
 glocal_library(glocal_lisp_views
   SOURCES lisp_json.cpp lisp_packets.cpp lisp_query.cpp

@@ -1,5 +1,6 @@
 #include "tools/traffic_view.hpp"
 
+#include "actors/policy/delay_table.hpp"
 #include "tools/glocal_cells.hpp"
 #include "tools/glocal_table.hpp"
 
@@ -49,14 +50,16 @@ struct totals {
   }
 };
 
-/// Sums the links along a chain.
+/// Sums the links along a chain, as policies do.
 class chain_ruler {
 public:
   explicit chain_ruler(const traffic_context& context) {
     for (const auto& each : list(at(context.instances, {"instances"})))
       places_[text(at(each, {"name"}))] = text(at(each, {"node"}));
-    for (const auto& each : list(at(context.links, {"links"})))
-      delays_[{text(at(each, {"from"})), text(at(each, {"to"}))}] = number(at(each, {"delay_us"}));
+    for (const auto& each : list(at(context.links, {"links"}))) {
+      const auto from = delays_.number(text(at(each, {"from"}))), to = delays_.number(text(at(each, {"to"})));
+      delays_.set(from, to, static_cast<float>(number(at(each, {"delay_us"}))));
+    }
   }
 
   /// @param chain as path accounts write it: `fw-1 > opt-2`.
@@ -70,10 +73,10 @@ public:
       if (place == places_.end())
         return std::nullopt;
       if (place->second != from) {
-        const auto link = delays_.find({from, place->second});
-        if (link == delays_.end())
+        const auto link = delays_.known_us(delays_.find(from), delays_.find(place->second));
+        if (!link)
           return std::nullopt;
-        sum += link->second;
+        sum += double{*link};
       }
       from = place->second;
     }
@@ -82,7 +85,7 @@ public:
 
 private:
   std::map<std::string, std::string> places_;
-  std::map<std::pair<std::string, std::string>, double> delays_;
+  policy::delay_table delays_;
 };
 
 /// Rows by name, the one with most bytes first.

@@ -350,3 +350,79 @@ TEST_CASE("of many changes the greatest are published first, and a loss that is 
   for (const auto& to : {name_of_pop(0), name_of_pop(1), std::string{"dc"}})
     CHECK(published(w, to).loss == 0);
 }
+
+namespace {
+
+/// Edges with an instance each, the later the farther; the prober has published them.
+struct world_of_pops : world {
+  explicit world_of_pops(int count) : pops{count} {
+    for (int n = 0; n < pops; ++n) {
+      const auto name = "fw-" + name_of_pop(n);
+      put(store::table::instances, name,
+          model::encode(model::vnf_instance{name, "firewall", name_of_pop(n), rloc_of_pop(n)}));
+      fast_path.delays[rloc_of_pop(n)] = 1ms + n * 10us;
+    }
+    start_prober(*this, {"e1"});
+    pass(3s);
+  }
+
+  /// By number of the edge.
+  std::map<int, double> published_us() {
+    std::map<int, double> out;
+    for (int n = 0; n < pops; ++n)
+      if (row_of(*this, model::keys::link("e1", name_of_pop(n))))
+        out[n] = ::published(*this, name_of_pop(n)).delay_us;
+    return out;
+  }
+
+  const int pops;
+};
+
+} // namespace
+
+TEST_CASE("of hundreds of edges with instances all are pinged, and beacons and the nearest are published") {
+  const int pops = GENERATE(64, 512);
+  world_of_pops w{pops};
+  const auto before = pings_sent(w);
+  w.pass(1s);
+  CHECK(pings_sent(w) - before == 5u * pops);
+  const auto rows = w.published_us();
+  CHECK(rows.size() == 64);
+  for (int n = 0; n < 48; ++n)
+    CHECK(rows.contains(n));
+}
+
+TEST_CASE("an edge that comes much nearer, or stays when a near one goes, is published in another's place") {
+  world_of_pops w{200};
+  const auto before = w.published_us();
+  int first_left_out = 0, last_left_out = 199;
+  while (before.contains(first_left_out))
+    ++first_left_out;
+  while (before.contains(last_left_out))
+    --last_left_out;
+  w.fast_path.delays[rloc_of_pop(first_left_out)] -= 150us;
+  w.pass(20s);
+  CHECK(w.published_us() == before); // or those that are about as far would take turns
+
+  w.fast_path.delays[rloc_of_pop(last_left_out)] = 100us;
+  w.pass(20s);
+  CHECK(w.published_us().contains(last_left_out));
+  CHECK(w.published_us().size() == before.size());
+
+  (void)w.execute(store::erase_op{store::table::instances, "fw-" + name_of_pop(last_left_out), {}});
+  w.pass(3s);
+  CHECK(w.published_us().contains(first_left_out));
+  CHECK(w.published_us().size() == before.size());
+}
+
+TEST_CASE("the more edges have instances, the fewer changes each one publishes") {
+  world_of_pops w{512};
+  const auto before = w.published_us();
+  for (auto& [rloc, delay] : w.fast_path.delays)
+    delay *= 3;
+  w.pass(20s);
+  const auto is_changed = [&](const auto& row) { return row.second != before.at(row.first); };
+  const auto changes = std::ranges::count_if(w.published_us(), is_changed);
+  CHECK(changes >= 5);
+  CHECK(changes <= 4 + 20 * 4 * 64 / 512);
+}

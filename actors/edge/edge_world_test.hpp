@@ -51,7 +51,8 @@ public:
       return;
     counted.answered.set(check.sequence);
     counted.answers.add();
-    counted.round_trip_ns.set(500'000);
+    const auto afar = delays.find(check.rloc);
+    counted.round_trip_ns.set(afar == delays.end() ? 500'000 : 2 * static_cast<std::uint64_t>(afar->second.count()));
     counted.packets.add(check.into == dataplane::no_port ? 0 : 2);
   }
   std::size_t poll(std::span<dataplane::event> out) override {
@@ -96,6 +97,8 @@ public:
   /// `in` arms of functions that let nothing through, and edges that do not answer.
   std::set<dataplane::port_id> deaf;
   std::set<ip_address> deaf_rlocs;
+  /// One way, by RLOC; 250 us to the others.
+  std::map<ip_address, std::chrono::nanoseconds> delays;
   std::vector<dataplane::detour> detours;
   std::vector<dataplane::command> orders;
   std::deque<dataplane::event> events;

@@ -1,6 +1,7 @@
 #include "actors/edge/instance_mover.hpp"
 
 #include "actors/edge/messages.hpp"
+#include "actors/edge/watched_link.hpp"
 #include "actors/edge/watched_value.hpp"
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
@@ -66,6 +67,8 @@ void instance_mover::watch_flows() {
       return;
     if (const auto link = value_of<model::link_state>(event))
       delays_.set(delays_.number(link->from), delays_.number(link->to), static_cast<float>(link->delay_us));
+    else if (const auto gone = erased_link(event))
+      delays_.set(delays_.find(gone->from), delays_.find(gone->to), -1);
   });
   (void)store_.watch(store::table::mappings, "", [this](const watch_event& event) {
     if (const auto mapping = value_of<model::eid_mapping>(event); mapping && !mapping->node.empty())

@@ -4,6 +4,7 @@
 #include "actors/edge/watched_value.hpp"
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
+#include "actors/policy/delay_table.hpp"
 #include "base/log.hpp"
 #include "runtime/atoms.hpp"
 
@@ -26,11 +27,16 @@ constexpr double traces_of_loss = 0.001;
 constexpr std::size_t pings_at_once = 64;
 
 /// What a policy would notice.
+bool is_other_delay(double now_us, double published_us) {
+  constexpr double least_us = 100, least_share = 0.2;
+  const auto change = std::abs(now_us - published_us);
+  return change > least_us && change > least_share * published_us;
+}
+
 bool differs(const model::link_state& now, const model::link_state& published) {
-  constexpr double least_us = 100, least_share = 0.2, least_loss = 0.01;
-  const auto change = std::abs(now.delay_us - published.delay_us);
-  return (change > least_us && change > least_share * published.delay_us) ||
-         std::abs(now.loss - published.loss) > least_loss || (now.loss == 0 && published.loss != 0);
+  constexpr double least_loss = 0.01;
+  return is_other_delay(now.delay_us, published.delay_us) || std::abs(now.loss - published.loss) > least_loss ||
+         (now.loss == 0 && published.loss != 0);
 }
 
 } // namespace
@@ -88,7 +94,7 @@ std::map<std::string, link_prober::link> link_prober::wanted_links() {
   std::map<std::string, link> out;
   auto ways = gateways_.size();
   for (const auto& each : targets_.wanted(has_several_ways)) {
-    link made{.rloc = each.rloc, .ways = ways_to(each.node, each.rloc), .is_published = each.is_published};
+    link made{.rloc = each.rloc, .ways = ways_to(each.node, each.rloc), .when = each.when};
     if ((ways += made.ways.size()) > max_links) {
       note_error("more than " + std::to_string(max_links - gateways_.size()) +
                  " ways to edges: the others are not measured");
@@ -108,14 +114,15 @@ void link_prober::refresh_links() {
     auto& [node, to] = *known;
     const auto still = wanted.find(node);
     const bool is_over = still == wanted.end() || still->second.rloc != to.rloc;
-    to.is_published = !is_over && still->second.is_published;
-    if (!to.is_published || has_instances_ != targets_.has_instances())
-      to.published.reset();
     if (is_over) {
       had_detour |= to.used != 0;
       known = links_.erase(known);
       continue;
     }
+    to.when = still->second.when;
+    to.is_near &= to.when == link_targets::published::if_near;
+    if (!to.is_published() || has_instances_ != targets_.has_instances())
+      to.published.reset();
     for (const auto& way : to.ways)
       taken.insert(way.slot);
     wanted.erase(still);
@@ -159,7 +166,7 @@ void link_prober::begin_pings() {
     ping(node);
   for (const bool is_first : {true, false})
     for (const auto& [node, to] : links_)
-      if (to.is_published == is_first)
+      if ((to.when != link_targets::published::never) == is_first)
         unpinged_.push_back(node);
   if (!is_behind)
     ping_some();
@@ -322,20 +329,47 @@ void link_prober::measure(const std::string& node, way& to) {
 void link_prober::publish() {
   if (writing_ > 0) // one that is tried again would overtake what follows it
     return;
+  const auto is_if_near = [](const auto& each) { return each.second.when == link_targets::published::if_near; };
+  const auto left_out =
+      std::max<double>(static_cast<double>(std::ranges::count_if(links_, is_if_near)) - policy::nearest_links, 0);
+  const double with_rows = policy::beacons + policy::nearest_links, most = static_cast<double>(settings_.most_changes);
+  allowance_ = std::min(most, allowance_ + most * with_rows / (with_rows + left_out));
+  choose_nearest();
   erase_outdated_rows();
   std::multimap<double, const std::string*, std::greater<>> changes;
   for (auto& [node, to] : links_) {
     const auto& measured = to.ways[to.used].measured;
-    if (!measured || !to.is_published)
+    if (!measured || !to.is_published())
       continue;
     if (!to.published)
       publish(node, to);
     else if (differs(*measured, *to.published))
       changes.emplace(std::abs(price_us(*measured) - price_us(*to.published)), &node);
   }
-  auto next = changes.begin();
-  for (auto left = settings_.most_changes; left > 0 && next != changes.end(); --left, ++next)
+  for (auto next = changes.begin(); allowance_ >= 1 && next != changes.end(); --allowance_, ++next)
     publish(*next->second, links_.at(*next->second));
+}
+
+/// By delay alone: of a near one that loses packets, just that is to be known.
+void link_prober::choose_nearest() {
+  std::multimap<double, link*> near, others;
+  auto room = policy::nearest_links;
+  for (auto& [node, to] : links_) {
+    room -= to.is_near ? 1 : 0;
+    if (const auto& measured = to.ways[to.used].measured; measured && to.when == link_targets::published::if_near)
+      (to.is_near ? near : others).emplace(measured->delay_us, &to);
+  }
+  auto next = others.begin();
+  for (; room > 0 && next != others.end(); --room, ++next)
+    next->second->is_near = true;
+  for (auto last = near.rbegin(); last != near.rend() && next != others.end() && allowance_ >= 1; ++last, ++next) {
+    if (next->first > last->first || !is_other_delay(next->first, last->first))
+      break;
+    last->second->is_near = false;
+    last->second->published.reset();
+    next->second->is_near = true;
+    allowance_ -= 2; // a row goes, and one comes
+  }
 }
 
 std::vector<std::string> link_prober::keys_of(const std::string& node) const {
@@ -362,7 +396,7 @@ void link_prober::publish(const std::string& node, link& to) {
 void link_prober::erase_outdated_rows() {
   auto outdated = rows_;
   for (const auto& [node, to] : links_)
-    if (to.is_published)
+    if (to.is_published())
       for (const auto& key : keys_of(node))
         outdated.erase(key);
   for (const auto& key : outdated) {

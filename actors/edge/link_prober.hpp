@@ -13,7 +13,8 @@
 //
 // When nobody answers, it is this edge that is cut off, and no news about the others; nor is it for `failures` pings
 // afterwards, as they don't come back all at once. With only one other edge, the underlay's routers are asked as well.
-// Bounds: `max_links` ways, the most important ones; `most_changes` of published rows a period, the greatest ones.
+// Bounds: `max_links` ways, the most important ones; rows for landmarks, beacons and `policy::nearest_links` more;
+// `most_changes` of them a period, the greatest ones.
 // State: rebuilt from watches after a restart.
 
 #include "actors/edge/link_targets.hpp"
@@ -44,7 +45,7 @@ struct link_prober_settings {
   /// A way may be longer than a period: what is under way is not lost.
   std::uint32_t failures = 3;
   std::chrono::milliseconds publish_period{1000};
-  /// Each goes to every edge that weighs links.
+  /// Each goes to every edge that weighs links: so fewer, the more edges have instances beyond those it has rows for.
   std::size_t most_changes = 4;
   std::chrono::milliseconds settle{3000};
   /// This edge's ports into the underlay, the preferred one first; `no_port`: whichever leads there.
@@ -84,9 +85,13 @@ private:
     /// The preferred one first.
     std::vector<way> ways;
     std::size_t used = 0;
-    bool is_published = false;
+    link_targets::published when = link_targets::published::never;
+    /// Of those that are published if so.
+    bool is_near = false;
     /// None also when it has to be written again.
     std::optional<model::link_state> published{};
+
+    [[nodiscard]] bool is_published() const noexcept { return when == link_targets::published::always || is_near; }
   };
 
   void watch_global_state();
@@ -110,6 +115,7 @@ private:
   void tell_detours();
   void measure(const std::string& node, way& to);
   void publish();
+  void choose_nearest();
   void publish(const std::string& node, link& to);
   [[nodiscard]] std::vector<std::string> keys_of(const std::string& node) const;
   void erase_outdated_rows();
@@ -125,11 +131,13 @@ private:
   link_targets targets_{settings_.node};
   bool are_links_stale_ = false, has_instances_ = false, are_detours_new_ = false;
   std::map<std::string, link> links_;
-  /// Those of this period that are still to come, the published ones first.
+  /// Those of this period that are still to come, those that chains need first.
   std::deque<std::string> unpinged_;
   /// Keys that it may have written; and operations that the store has not answered.
   std::set<std::string> rows_;
   std::size_t writing_ = 0;
+  /// Changes that it may publish now.
+  double allowance_ = 0;
   std::vector<way> gateways_;
   std::set<std::string> silent_;
   /// Those with links to look at, and the first that counts since this edge was cut off.

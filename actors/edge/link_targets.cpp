@@ -1,5 +1,10 @@
 #include "actors/edge/link_targets.hpp"
 
+#include "actors/policy/delay_table.hpp"
+#include "base/hash.hpp"
+
+#include <tuple>
+
 namespace glocal::actors {
 
 bool link_targets::follow(const std::string& key, std::optional<mention> now) {
@@ -26,30 +31,40 @@ bool link_targets::follow(const std::string& key, std::optional<mention> now) {
   return before != std::pair{standing_of(former), standing_of(next)};
 }
 
-std::optional<std::pair<int, ip_address>> link_targets::standing_of(const std::string& node) const {
+std::optional<link_targets::standing> link_targets::standing_of(const std::string& node) const {
+  /// An edge with nothing but instances is a data centre. More chains lead there than to any but a gateway.
+  constexpr int without_eids = 1;
   const auto known = edges_.find(node);
   if (known == edges_.end())
     return std::nullopt;
-  return std::pair{known->second.ranks.begin()->first, known->second.rlocs.rbegin()->second};
+  const auto& [rlocs, ranks] = known->second;
+  const auto shortest = ranks.upper_bound(of_instance);
+  return standing{ranks.contains(of_instance), shortest == ranks.end() ? without_eids : shortest->first,
+                  rlocs.rbegin()->second};
 }
 
 bool link_targets::has_instances() const {
   const auto own = standing_of(node_);
-  return own && own->first == of_instance;
+  return own && own->has_instances;
 }
 
 std::vector<link_targets::target>
 link_targets::wanted(const std::function<bool(const std::string&)>& has_several_ways) const {
-  std::multimap<int, target> ranked; // equals stay in the order of their names
-  for (const auto& [node, its] : edges_)
-    ranked.emplace(its.ranks.begin()->first, target{node, its.rlocs.rbegin()->second});
+  // Beacons should be far apart, which neighbours by name are not. Other equals stay in the order of their names.
+  std::multimap<std::tuple<bool, int, std::uint64_t>, target> ranked;
+  for (const auto& [node, known] : edges_) {
+    const auto its = standing_of(node).value();
+    ranked.emplace(std::tuple{!its.has_instances, its.length, its.has_instances ? hash_text(node) : 0},
+                   target{node, its.rloc});
+  }
   std::vector<target> out;
-  std::size_t landmarks = 0;
+  std::size_t beacons = 0, landmarks = 0;
   for (auto& [rank, each] : ranked) {
-    const bool is_landmark = rank != of_instance && landmarks < (rank == 0 ? most_landmarks : least_landmarks);
-    landmarks += is_landmark ? 1 : 0;
-    each.is_published = rank == of_instance || is_landmark;
-    if (each.node != node_ && (each.is_published || has_several_ways(each.node)))
+    if (const auto [has_none, length, lot] = rank; !has_none)
+      each.when = beacons++ < policy::beacons ? published::always : published::if_near;
+    else if (landmarks++ < (length == 0 ? most_landmarks : least_landmarks))
+      each.when = published::always;
+    if (each.node != node_ && (each.when != published::never || has_several_ways(each.node)))
       out.push_back(std::move(each));
   }
   return out;

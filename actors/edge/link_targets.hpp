@@ -6,6 +6,9 @@
 // *landmarks* are, where most flows end: those with the shortest EID prefixes, the same for everybody. The rest is
 // pinged only where there is a choice of ways.
 //
+// Instances may be at a thousand edges too. So of those only the *beacons* are published by everybody, the others by
+// the edges that they are nearest to (link_prober.hpp), and the rest is estimated (actors/policy/delay_table.hpp).
+//
 // Pure value. A row costs O(log rows), wanted() O(edges log edges).
 
 #include "base/net.hpp"
@@ -32,10 +35,11 @@ public:
     /// Of the EID prefix; none for an instance.
     std::optional<std::uint8_t> length{};
   };
+  enum class published { always, if_near, never };
   struct target {
     std::string node;
     ip_address rloc;
-    bool is_published = false;
+    published when = published::never;
   };
 
   /// @param node this edge.
@@ -45,7 +49,7 @@ public:
   /// after nearly every row of a host that roams.
   [[nodiscard]] bool follow(const std::string& key, std::optional<mention> now);
 
-  /// The most important first: edges with instances, landmarks, others.
+  /// The most important first: beacons, other edges with instances, landmarks, others.
   [[nodiscard]] std::vector<target> wanted(const std::function<bool(const std::string&)>& has_several_ways) const;
   /// Of this edge.
   [[nodiscard]] bool has_instances() const;
@@ -64,8 +68,16 @@ private:
     int rank = 0;
   };
 
-  /// Its least rank, and where it is.
-  [[nodiscard]] std::optional<std::pair<int, ip_address>> standing_of(const std::string& node) const;
+  struct standing {
+    bool has_instances = false;
+    /// Of its shortest prefix.
+    int length = 0;
+    ip_address rloc;
+
+    bool operator==(const standing&) const = default;
+  };
+
+  [[nodiscard]] std::optional<standing> standing_of(const std::string& node) const;
 
   const std::string node_;
   std::map<std::string, edge> edges_;

@@ -2,6 +2,8 @@
 
 #include <catch2/catch.hpp>
 
+#include <set>
+
 using namespace glocal;
 using namespace glocal::actors;
 
@@ -19,7 +21,7 @@ void add_edges(link_targets& to, const std::string& prefix, int count, std::uint
 std::string names_of(const link_targets& targets, const std::string& with_several_ways = {}) {
   std::string out;
   for (const auto& each : targets.wanted([&](const std::string& node) { return node == with_several_ways; }))
-    out += (out.empty() ? "" : " ") + (each.is_published ? each.node : "(" + each.node + ")");
+    out += (out.empty() ? "" : " ") + (each.when != link_targets::published::never ? each.node : "(" + each.node + ")");
   return out;
 }
 
@@ -60,4 +62,22 @@ TEST_CASE("a host that roams is no news of edges") {
   CHECK_FALSE(targets.follow("host", {}));
   CHECK_FALSE(targets.follow("site", {{"", any_rloc, 16}}));
   CHECK(targets.follow("p10", {{"p10", *parse_ip("172.16.9.2"), 24}}));
+}
+
+TEST_CASE("of many edges with instances the gateways are beacons, then data centres, then some by lot") {
+  link_targets targets{"here"};
+  add_edges(targets, "p", 80, 24);
+  add_edges(targets, "g", 2, 0);
+  std::vector<std::string> nodes{"g10", "g11", "west", "zenith"};
+  for (int n = 10; n < 90; ++n)
+    nodes.push_back("p" + std::to_string(n));
+  for (const auto& node : nodes)
+    CHECK(targets.follow("fw-" + node, {{node, any_rloc}}));
+  const auto wanted = targets.wanted([](const auto&) { return false; });
+  REQUIRE(wanted.size() == nodes.size());
+  CHECK(std::ranges::count(wanted, link_targets::published::always, &link_targets::target::when) == 16);
+  CHECK(std::set{wanted[0].node, wanted[1].node} == std::set<std::string>{"g10", "g11"});
+  CHECK(std::set{wanted[2].node, wanted[3].node} == std::set<std::string>{"west", "zenith"});
+  CHECK_FALSE(std::ranges::is_sorted(wanted.begin() + 4, wanted.begin() + 16, {}, &link_targets::target::node));
+  CHECK(targets.follow("default", {{"p50", any_rloc, 0}}));
 }

@@ -1,5 +1,6 @@
 #include "actors/edge/service_module.hpp"
 
+#include "actors/edge/watched_link.hpp"
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
 #include "actors/policy/deal.hpp"
@@ -170,13 +171,10 @@ void service_module::follow_link(const watch_event& event) {
     chooser_.update(*link);
     if (link->from == settings_.edge)
       near_.measured(link->to, price_us(*link));
-  } else if (event.what == watch_event::kind::erase) {
-    const auto& copies = model::keys::all_shared_links;
-    const auto key = event.entry.key.substr(event.entry.key.starts_with(copies) ? copies.size() : 0);
-    if (const auto slash = key.find('/'); slash != std::string::npos)
-      chooser_.erase_link(key.substr(0, slash), key.substr(slash + 1));
-    if (const auto own = model::keys::link(settings_.edge, ""); key.starts_with(own))
-      near_.measured(key.substr(own.size()), std::nullopt);
+  } else if (const auto gone = erased_link(event)) {
+    chooser_.erase_link(gone->from, gone->to);
+    if (gone->from == settings_.edge)
+      near_.measured(gone->to, std::nullopt);
   }
 }
 

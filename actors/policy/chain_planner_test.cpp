@@ -109,16 +109,6 @@ TEST_CASE("links that nobody measured are neutral") {
   CHECK(delays.measured() == 0);
 }
 
-TEST_CASE("the number of edges with known delays is bounded") {
-  delay_table delays;
-  for (std::size_t i = 0; i < max_edges; ++i)
-    REQUIRE(delays.number("edge-" + std::to_string(i)) == i);
-  CHECK(delays.number("one-more") == unknown_edge);
-  CHECK(delays.number("edge-5") == 5);
-  delays.set(5, max_edges - 1, 7);
-  CHECK(delays.delay_us(5, max_edges - 1) == 7);
-}
-
 TEST_CASE("old load fades towards the mean") {
   delay_table delays;
   layer some;

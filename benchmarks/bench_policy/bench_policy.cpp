@@ -59,9 +59,10 @@ void print_foot() {
 nlohmann::json to_json(const parameters& p, const std::vector<choice_figures>& choices,
                        const std::vector<figures>& all) {
   nlohmann::json out;
-  out["parameters"] = {{"instances", p.instances},     {"edges", p.edges},           {"classes", p.classes},
-                       {"utilisation", p.utilisation}, {"flow_s", p.flow_s},         {"age_s", p.age_s},
-                       {"period_s", p.period_s},       {"measured_s", p.measured_s}, {"seed", p.seed}};
+  out["parameters"] = {{"instances", p.instances},      {"edges", p.edges},           {"classes", p.classes},
+                       {"utilisation", p.utilisation},  {"flow_s", p.flow_s},         {"age_s", p.age_s},
+                       {"period_s", p.period_s},        {"measured_s", p.measured_s}, {"seed", p.seed},
+                       {"all_links", p.knows_all_links}};
   for (const auto& each : choices)
     out["choice"].push_back({{"policy", each.policy},
                              {"p50_us", each.p50_us},
@@ -106,6 +107,8 @@ int main(int argc, char** argv) {
   app.add_option("--warm-up", p.warm_up_s, "simulated seconds before measuring")->check(CLI::Range(0.0, 1e6));
   app.add_option("--measured", p.measured_s, "simulated seconds measured")->check(CLI::Range(1.0, 1e6));
   app.add_option("--rounds", rounds, "decisions timed")->check(CLI::Range(100, 100'000'000));
+  app.add_flag("--all-links", p.knows_all_links,
+               "at scale: edges know the delays of all pairs, not only published ones");
   app.add_option("--seed", p.seed, "");
   CLI11_PARSE(app, argc, argv);
 

@@ -31,7 +31,7 @@ public:
     for (std::uint32_t e = 0; e < p.edges; ++e) {
       planners_.push_back(
           std::make_unique<policy::chain_planner>(rule, classes_, truth.edge_name(e), p.seed * 1'000'003 + e));
-      planners_.back()->share_delays(truth.delays());
+      planners_.back()->share_delays(p.knows_all_links ? truth.delays() : truth.published_delays());
     }
   }
 

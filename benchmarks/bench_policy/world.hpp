@@ -20,6 +20,8 @@ struct parameters {
   double flow_s = 20;
   /// A map of this side; light in fibre needs 5 us/km, and no fibre runs straight: 7 us/km. 100 us within a site.
   double side_km = 1000, us_per_km = 7, least_us = 100;
+  /// Edges decide from the delays of all pairs, not only of those that are published (docs/steering.md, "Links").
+  bool knows_all_links = false;
   /// State in a digest is so old when it arrives, and serves for one period.
   double age_s = 1, period_s = 1;
   double warm_up_s = 4, measured_s = 5;
@@ -44,8 +46,9 @@ public:
   [[nodiscard]] float delay_us(std::uint32_t from, std::uint32_t to) const noexcept {
     return delays_.delay_us(from, to);
   }
-  /// Numbered as the edges here.
+  /// The true ones, and as edges know them. Numbered as the edges here.
   [[nodiscard]] policy::delay_table& delays() noexcept { return delays_; }
+  [[nodiscard]] policy::delay_table& published_delays() noexcept { return published_delays_; }
 
   /// Arrivals of all edges that keep the mean utilisation.
   [[nodiscard]] double flows_per_s() const noexcept { return flows_per_s_; }
@@ -57,11 +60,13 @@ public:
   }
 
 private:
+  void publish_links();
+
   std::uint32_t class_size_;
   std::vector<std::uint32_t> edges_;
   std::vector<double> capacity_;
   std::vector<std::string> names_, edge_names_;
-  policy::delay_table delays_;
+  policy::delay_table delays_, published_delays_;
   double flows_per_s_ = 0;
 };
 
