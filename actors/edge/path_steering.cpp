@@ -101,6 +101,10 @@ bool path_steering::update(const model::class_digest& digest) {
   const auto before = std::exchange(candidates_[digest.vnf_class], digest.candidates);
   for (const auto& candidate : digest.candidates)
     moved_.erase(candidate.instance);
+  if (digest.hands > 1)
+    large_classes_[digest.vnf_class].update(digest);
+  else
+    large_classes_.erase(digest.vnf_class);
   return !std::is_permutation(
       before.begin(), before.end(), digest.candidates.begin(), digest.candidates.end(),
       [](const auto& one, const auto& other) { return one.instance == other.instance && one.node == other.node; });
@@ -227,19 +231,25 @@ std::optional<path_steering::change> path_steering::repaired(const known_path& k
   return change{std::move(path), known.version};
 }
 
-/// The less loaded of two that are drawn, as new flows are given (actors/policy, least-loaded).
 const model::service* path_steering::service_of(const model::service_path& path) const {
   const auto known = services_.find(path.service);
   return known == services_.end() ? nullptr : &known->second;
 }
 
-bool path_steering::crosses(const model::service_path& path, const std::string& node) const {
-  return std::ranges::any_of(path.instances, [&](const auto& name) {
-    const auto known = instances_.find(name);
-    return known != instances_.end() && known->second.node == node;
-  });
+std::set<std::string> path_steering::edges_of(const model::service_path& path) const {
+  std::set<std::string> out;
+  for (const auto& name : path.instances)
+    if (const auto known = instances_.find(name); known != instances_.end())
+      out.insert(known->second.node);
+  return out;
 }
 
+bool path_steering::is_still_candidate(const model::class_digest::candidate& seen) const {
+  const auto row = instances_.find(seen.instance);
+  return row != instances_.end() && row->second.node == seen.node && row->second.takes_flows();
+}
+
+/// The less loaded of two that are drawn, as new flows are given (actors/policy, least-loaded).
 std::optional<std::string> path_steering::replacement(const std::string& vnf_class, const known_path& known) {
   struct offered {
     std::string name;
@@ -251,22 +261,31 @@ std::optional<std::string> path_steering::replacement(const std::string& vnf_cla
   const auto& on_path = known.path.instances;
   const auto* service = service_of(known.path);
   const bool weighs_links = service != nullptr && policy::weighs_links(service->policy.kind);
+  const auto near_edges = weighs_links ? edges_of(known.path) : std::set<std::string>{};
   const auto offer = [&](const std::string& name, const std::string& node, double flows, std::uint32_t capacity) {
     if (is_lost(name, known.path.id) || std::ranges::count(on_path, name) > 0 ||
         std::ranges::count(usable, name, &offered::name) > 0)
       return;
     const auto load = (flows + moved_[name]) / std::max(1u, capacity);
-    usable.push_back({name, load, weighs_links && (capacity == 0 || load <= 0.5) && crosses(known.path, node)});
+    usable.push_back({name, load, (capacity == 0 || load <= 0.5) && near_edges.contains(node)});
   };
-  if (const auto digest = candidates_.find(vnf_class); digest != candidates_.end())
-    for (const auto& candidate : digest->second)
-      if (!unreachable_.contains(candidate.node))
-        offer(candidate.instance, candidate.node, static_cast<double>(candidate.flows), candidate.capacity);
-  // Just up, and in no digest yet.
-  for (const auto& [name, mine] : here_)
-    if (const auto where = instances_.find(name); mine.is_healthy && where != instances_.end() &&
-                                                  where->second.vnf_class == vnf_class && where->second.takes_flows())
-      offer(name, where->second.node, 0, where->second.capacity);
+  const auto offer_published = [&](const model::class_digest::candidate& each) {
+    if (!unreachable_.contains(each.node))
+      offer(each.instance, each.node, static_cast<double>(each.flows), each.capacity);
+  };
+  if (const auto large = large_classes_.find(vnf_class); large != large_classes_.end())
+    for (const auto* each : large->second.draw(near_edges, random_))
+      if (is_still_candidate(*each))
+        offer_published(*each);
+  if (usable.empty()) {
+    if (const auto digest = candidates_.find(vnf_class); digest != candidates_.end())
+      std::ranges::for_each(digest->second, offer_published);
+    // Just up, and in no digest yet.
+    for (const auto& [name, mine] : here_)
+      if (const auto where = instances_.find(name); mine.is_healthy && where != instances_.end() &&
+                                                    where->second.vnf_class == vnf_class && where->second.takes_flows())
+        offer(name, where->second.node, 0, where->second.capacity);
+  }
   const auto prefer = [&](const auto& is_better) {
     if (std::ranges::any_of(usable, is_better))
       std::erase_if(usable, std::not_fn(is_better));

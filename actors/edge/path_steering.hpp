@@ -15,6 +15,7 @@
 // edges do not answer, also O(all instances).
 
 #include "actors/edge/path_crossings.hpp"
+#include "actors/edge/seen_hands.hpp"
 #include "actors/model/model.hpp"
 #include "actors/policy/random_source.hpp"
 #include "store/types.hpp"
@@ -93,7 +94,9 @@ private:
   [[nodiscard]] const std::string* class_at(const model::service_path& path, std::size_t position) const;
   /// nullptr when it was removed.
   [[nodiscard]] const model::service* service_of(const model::service_path& path) const;
-  [[nodiscard]] bool crosses(const model::service_path& path, const std::string& node) const;
+  [[nodiscard]] std::set<std::string> edges_of(const model::service_path& path) const;
+  /// As far as its row says, which may be newer than the digest it was in.
+  [[nodiscard]] bool is_still_candidate(const model::class_digest::candidate& seen) const;
   [[nodiscard]] std::optional<change> repaired(const known_path& known);
   [[nodiscard]] std::optional<std::string> replacement(const std::string& vnf_class, const known_path& known);
   [[nodiscard]] bool has_successor(const std::string& instance, const std::string& vnf_class) const;
@@ -106,6 +109,8 @@ private:
   std::map<std::string, model::vnf_class> classes_;
   std::map<std::string, model::service> services_;
   std::map<std::string, std::vector<model::class_digest::candidate>> candidates_;
+  /// Of classes that are dealt into hands.
+  std::map<std::string, seen_hands> large_classes_;
   struct own_instance {
     bool is_healthy = false;
     /// As it was when this edge last looked: a later one may be elsewhere.

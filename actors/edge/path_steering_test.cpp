@@ -1,5 +1,7 @@
 #include "actors/edge/path_steering.hpp"
 
+#include "actors/policy/deal.hpp"
+
 #include <catch2/catch.hpp>
 
 #include <numeric>
@@ -397,4 +399,90 @@ TEST_CASE("a path keeps its classes when its service gets others") {
     w.digest("opt", {{"opt-1", 10}});
     CHECK(w.it.repairs().empty());
   }
+}
+
+namespace {
+
+/// 2,000 firewalls: a quarter at "dc", the others two at each point of presence.
+struct large_world : world {
+  static constexpr std::size_t count = 2000, in_dc = 500;
+
+  large_world() {
+    for (std::size_t n = 0; n < count; ++n)
+      it.update(numbered(n).name, std::optional{numbered(n)});
+  }
+
+  static model::vnf_instance numbered(std::size_t n) {
+    return {"fw-n" + std::to_string(n), "fw", n < in_dc ? "dc" : "pop-" + std::to_string(n / 2), {}};
+  }
+  /// The first hands of so many digests, of the first `healthy` instances.
+  void deal(int digests, std::size_t healthy = count) {
+    while (digests-- > 0) {
+      const auto hands = policy::deal(healthy, random);
+      model::class_digest first{"fw", {}, 0, static_cast<std::uint32_t>(hands.size())};
+      for (const auto n : hands.front())
+        first.candidates.push_back({numbered(n).name, numbered(n).node, {}, 10, 0});
+      it.update(first);
+    }
+  }
+  /// How many of its paths each instance gets when "dc" does not answer.
+  std::map<std::string, int> lose_dc() {
+    std::set<model::path_id> used;
+    for (model::path_id id = 2; used.size() < 3 * in_dc; id += 2) {
+      path(id, {numbered(used.size() % in_dc).name, "opt-2"});
+      used.insert(id);
+    }
+    it.unreachable({"dc"}, used);
+    std::map<std::string, int> out;
+    const auto changes = it.repairs();
+    CHECK(changes.size() == used.size());
+    for (const auto& change : changes)
+      ++out[change.path.instances.front()];
+    return out;
+  }
+
+  policy::random_source random{5};
+};
+
+} // namespace
+
+TEST_CASE("the paths of a data centre that fails are spread over a large class, not over one hand of it") {
+  large_world w;
+  w.deal(200);
+  const auto taken = w.lose_dc();
+  CHECK(taken.size() > 1000);
+  CHECK(std::ranges::all_of(taken, [](const auto& each) { return each.second <= 4; }));
+}
+
+TEST_CASE("of a large class no instance is given a path that has ended, is drained, or was long in no hand") {
+  large_world w;
+  w.deal(100);
+  w.deal(3 * 16, 1000);
+  for (std::size_t n = 800; n < 1000; ++n) {
+    auto row = large_world::numbered(n);
+    row.phase = model::instance_phase::draining;
+    w.it.update(row.name, n < 900 ? std::nullopt : std::optional{row});
+  }
+  for (const auto& [name, paths] : w.lose_dc()) {
+    const auto n = std::stoul(name.substr(name.find('n') + 1));
+    CHECK((n >= large_world::in_dc && n < 800));
+  }
+}
+
+TEST_CASE("where distance counts, an instance of a large class is replaced by its neighbour") {
+  large_world w;
+  model::service web;
+  web.name = "web";
+  web.chain = {"fw"};
+  web.policy = policy::kind::locality;
+  w.it.update("web", std::optional{web});
+  w.deal(200);
+  for (model::path_id id = 600; id < 800; id += 2) {
+    w.path(id, {large_world::numbered(id).name});
+    w.it.turned(large_world::numbered(id), false);
+  }
+  const auto is_neighbour = [](const auto& change) {
+    return change.path.instances.front() == large_world::numbered(change.path.id + 1).name;
+  };
+  CHECK(std::ranges::count_if(w.it.repairs(), is_neighbour) >= 90);
 }
