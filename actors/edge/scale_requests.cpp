@@ -40,11 +40,14 @@ std::vector<scale_requests::request> scale_requests::due(scaler::time_point now,
   std::vector<request> out;
   for (auto& [name, scaled] : scaled_) {
     const auto digest = digests_.find(name);
-    if (digest == digests_.end() || std::none_of(digest->second.candidates.begin(), digest->second.candidates.end(),
-                                                 [this](const auto& each) { return each.node == node_; }))
+    if (digest == digests_.end())
       continue;
     const auto load = load_of(digest->second, scaled.capacity);
     const auto wanted = scaled.scaler.wanted(scaled.range, load, now, pace);
+    // Who may not ask keeps looking: of a large class an edge is in the hand now and then, and two idle moments with a
+    // busy minute between them are no idle minute.
+    if (std::ranges::count(digest->second.candidates, node_, &model::class_digest::candidate::node) == 0)
+      continue;
     const auto known = asked_.find(name);
     // As many as there are is no request: more may be on their way.
     if (wanted != load.instances && (known == asked_.end() || known->second.instances != wanted))

@@ -25,10 +25,14 @@ std::uint32_t scaler::wanted(const model::scale_range& range, const class_load& 
     return holds && now - *since >= span;
   };
   const bool is_overloaded = lasts(overloaded_, load.flows > target * load.instances, pace.out_after);
-  const bool is_idle = lasts(idle_, load.flows * 100 <= target * (load.instances - 1) * pace.in_percent, pace.in_after);
+  const auto would_do = [&](std::uint32_t count) { return load.flows * 100 <= target * count * pace.in_percent; };
+  const bool is_idle = lasts(idle_, would_do(load.instances - 1), pace.in_after);
   if (is_overloaded)
     return bounded((load.flows + target - 1) / target);
-  return bounded(is_idle ? load.instances - 1 : load.instances);
+  auto count = load.instances;
+  for (auto step = spared_at_once(count); is_idle && step > 0 && would_do(count - 1); --step)
+    --count;
+  return bounded(count);
 }
 
 } // namespace glocal::actors

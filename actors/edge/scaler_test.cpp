@@ -89,7 +89,7 @@ TEST_CASE("a class that is dealt is scaled by the number of all its instances, w
   large.capacity = 100;
   large.scale = {1, 200, 50};
   here.update("fw", large);
-  const auto [flows, wanted] = GENERATE(table<std::uint64_t, std::uint32_t>({{1, 64}, {100, 130}}));
+  const auto [flows, wanted] = GENERATE(table<std::uint64_t, std::uint32_t>({{1, 63}, {100, 130}}));
   std::vector<scale_requests::request> due;
   for (int second = 0; second < 20 && due.empty(); ++second) {
     model::class_digest first{"fw", {}, 0, 2, 65};
@@ -98,4 +98,28 @@ TEST_CASE("a class that is dealt is scaled by the number of all its instances, w
     due = here.due(scaler::time_point{std::chrono::seconds{second}});
   }
   CHECK(due == std::vector<scale_requests::request>{{"fw", wanted}});
+}
+
+TEST_CASE("of a large class one instance of 32 is taken away at a time, as far as the load allows") {
+  const auto [flows, left] = GENERATE(table<std::uint64_t, std::uint32_t>({{0, 1938}, {30 * 1990, 1990}}));
+  scaler it;
+  const auto now = scaler::time_point{} + 1h;
+  CHECK(it.wanted({1, 5000, 50}, {2000, flows, 100}, now) == 2000);
+  CHECK(it.wanted({1, 5000, 50}, {2000, flows, 100}, now + 15s) == left);
+}
+
+TEST_CASE("an edge that is seldom in the first hand does not take two idle moments for an idle time") {
+  scale_requests here{"here"};
+  model::vnf_class large;
+  large.name = "fw";
+  large.capacity = 100;
+  large.scale = {1, 200, 50};
+  here.update("fw", large);
+  for (int second = 0; second <= 30; ++second) {
+    const bool is_dealt = second % 30 == 0;
+    model::class_digest first{"fw", {}, 0, 2, 100};
+    first.candidates.resize(50, {"fw-1", is_dealt ? "here" : "there", {}, is_dealt ? 1u : 45u});
+    here.update(first);
+    CHECK(here.due(scaler::time_point{std::chrono::seconds{second}}).empty());
+  }
 }

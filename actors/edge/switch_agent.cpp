@@ -339,12 +339,17 @@ void switch_agent::watch_global_state() {
     ask_for_flows();
   });
   (void)store_.watch(store::table::instances, "", [this](const watch_event& event) {
+    const auto rloc = [&] {
+      const auto known = instances_.find(event.entry.key);
+      return known == instances_.end() ? std::nullopt : std::optional{known->second.rloc};
+    };
+    const auto former_rloc = rloc();
     const bool has_changed = follow(instances_, event.entry.key, event);
     if (const auto known = instances_.find(event.entry.key); known != instances_.end())
       correct(outdated_.correction(event.entry, known->second));
     if (!has_changed)
       return;
-    instances_stale_ = true;
+    instances_stale_ |= rloc() != former_rloc; // not for each phase: that is a look at all instances
     follow_instance(event.entry.key);
   });
   (void)store_.watch(store::table::mappings, "", [this](const watch_event& event) { follow_mapping(event); });

@@ -1,5 +1,6 @@
 #include "actors/mano/mano_actor.hpp"
 
+#include "actors/edge/scaler.hpp"
 #include "actors/model/catalogue_keys.hpp"
 #include "actors/model/keys.hpp"
 #include "base/log.hpp"
@@ -90,6 +91,8 @@ void mano_actor::watch_global_state() {
   watch(store::table::paths, [this](const watch_event& event) {
     auto read =
         event.what == watch_event::kind::put ? model::decode<model::service_path>(event.entry.value) : std::nullopt;
+    if (const auto id = model::keys::parse_path(event.entry.key))
+      read ? crossings_.put(*id, read->instances) : crossings_.erase(*id);
     if (read)
       paths_.insert_or_assign(event.entry.key, published_path{std::move(read->instances), event.entry.version});
     else
@@ -200,7 +203,7 @@ bool mano_actor::is_away(const std::string& node, std::chrono::milliseconds span
 }
 
 bool mano_actor::is_removed(const std::string& node) const {
-  return !settings_.nodes.empty() && find_node(node) == nullptr && is_away(node, settings_.node_patience);
+  return !settings_.nodes.empty() && is_away(node, settings_.node_patience) && find_node(node) == nullptr;
 }
 
 const mano_actor::seen_instance* mano_actor::seen(const std::string& instance) const {
@@ -226,14 +229,12 @@ bool mano_actor::is_quiet(const known_instance& of) const {
                                 : has_never_run || clock().now() - of.report_due >= settings_.report_patience;
   if (const auto* vnf_class = find_class(of.row.vnf_class); vnf_class == nullptr || vnf_class->stateful)
     return has_no_flows;
-  const bool is_on_no_path = std::ranges::none_of(
-      paths_, [&](const auto& entry) { return std::ranges::count(entry.second.instances, of.row.name) > 0; });
   // Paths can't go round the last of its class.
-  return is_on_no_path || (has_no_flows && !has_successor(of));
+  return crossings_.of(of.row.name).empty() || (has_no_flows && !has_successor(of));
 }
 
 bool mano_actor::has_successor(const known_instance& of) const {
-  return std::ranges::any_of(by_class_.at(of.row.vnf_class), [&](const auto* each) {
+  return std::ranges::any_of(by_class_.at(of.row.vnf_class).all, [&](const auto* each) {
     const auto& other = each->row;
     return !is_away(other.node, settings_.node_patience) &&
            (other.takes_flows() || other.phase == instance_phase::starting);
@@ -241,20 +242,21 @@ bool mano_actor::has_successor(const known_instance& of) const {
 }
 
 bool mano_actor::is_replaceable(const known_instance& of) const {
-  bool is_covered = false;
-  for (const auto* each : by_class_.at(of.row.vnf_class)) {
-    const auto& other = *each;
-    if (&other == &of)
-      continue;
-    if (other.is_busy || other.row.phase == instance_phase::replacing || other.row.phase == instance_phase::starting)
-      return false;
-    is_covered |= serves(other) && is_settled(other);
-  }
-  return is_covered;
+  const auto& members = by_class_.at(of.row.vnf_class);
+  return members.changing < spared_at_once(static_cast<std::uint32_t>(members.all.size())) &&
+         members.steady > (is_steady(of) ? 1 : 0);
+}
+
+bool mano_actor::is_changing(const known_instance& of) {
+  return of.is_busy || of.row.phase == instance_phase::replacing || of.row.phase == instance_phase::starting;
+}
+
+bool mano_actor::is_steady(const known_instance& of) const {
+  return !is_changing(of) && serves(of) && is_settled(of);
 }
 
 bool mano_actor::serves_alone(const known_instance& of) const {
-  return serves(of) && std::ranges::none_of(by_class_.at(of.row.vnf_class), [&](const auto* other) {
+  return serves(of) && std::ranges::none_of(by_class_.at(of.row.vnf_class).all, [&](const auto* other) {
            return other != &of && other->row.next_node.empty() && serves(*other) && is_settled(*other);
          });
 }
@@ -309,12 +311,8 @@ void mano_actor::look() {
     return;
   if (!is_seeded_)
     return seed();
-  by_class_.clear();
-  for (auto& [name, known] : instances_)
-    by_class_[known.row.vnf_class].push_back(&known);
   call_off_moves_without_room();
-  for (auto& [name, known] : instances_)
-    advance(known);
+  advance_all();
   if (clock().now() - scaled_at_ < scaling_period)
     return;
   scaled_at_ = clock().now();
@@ -325,6 +323,25 @@ void mano_actor::look() {
       rewriting.insert(name);
   collector_.look(scaled_at_, paths_, rewriting);
   scale_classes();
+}
+
+void mano_actor::advance_all() {
+  by_class_.clear();
+  for (auto& [name, known] : instances_) {
+    auto& members = by_class_[known.row.vnf_class];
+    members.all.push_back(&known);
+    members.changing += is_changing(known) ? 1 : 0;
+    members.steady += is_steady(known) ? 1 : 0;
+  }
+  for (auto& [name, known] : instances_) {
+    const bool was_changing = is_changing(known), was_steady = is_steady(known);
+    advance(known);
+    if (was_changing || !is_changing(known))
+      continue;
+    auto& members = by_class_.at(known.row.vnf_class);
+    ++members.changing;
+    members.steady -= was_steady && members.steady > 0 ? 1 : 0; // it may have settled since it was counted
+  }
 }
 
 /// That of an instance which has ended goes with its row. But writes of table status are not repeated, and the

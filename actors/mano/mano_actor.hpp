@@ -13,6 +13,7 @@
 // mano_classes.cpp: how many instances a class has, and where they go. Paths round those that leave are the edges'
 // (actors/edge/path_keeper.hpp).
 
+#include "actors/edge/path_crossings.hpp"
 #include "actors/mano/election.hpp"
 #include "actors/mano/lifecycle.hpp"
 #include "actors/mano/path_collector.hpp"
@@ -85,6 +86,12 @@ private:
     unsigned failures = 0;
     time_point next_try{};
   };
+  /// During a look only.
+  struct class_members {
+    std::vector<known_instance*> all;
+    /// Those that are busy or being made, anew or at all; and of the others, those that all edges send flows to.
+    std::uint32_t changing = 0, steady = 0;
+  };
   /// What an instance's monitor says.
   struct seen_instance {
     model::instance_status status;
@@ -103,6 +110,7 @@ private:
   /// Has it look soon, once for all that changes at the same time.
   void wake();
   void look();
+  void advance_all();
   [[nodiscard]] bool knows_all() const noexcept { return live_ == watched_tables; }
   [[nodiscard]] const model::vnf_class* find_class(const std::string& name) const;
   [[nodiscard]] const mano::host_node* find_node(const std::string& name) const;
@@ -117,8 +125,10 @@ private:
   [[nodiscard]] bool is_overdue(const known_instance& of) const;
   /// Another one of its class takes new flows, or is about to. REQUIRES: this one does not.
   [[nodiscard]] bool has_successor(const known_instance& of) const;
-  /// Another one takes its flows, and none is being made anew.
+  /// Another one takes its flows, and the class can spare one more (spared_at_once).
   [[nodiscard]] bool is_replaceable(const known_instance& of) const;
+  [[nodiscard]] static bool is_changing(const known_instance& of);
+  [[nodiscard]] bool is_steady(const known_instance& of) const;
   [[nodiscard]] bool serves_alone(const known_instance& of) const;
   /// One that has just begun is not known to all edges yet.
   [[nodiscard]] bool is_settled(const known_instance& of) const;
@@ -146,7 +156,7 @@ private:
   // What it does for classes.
   void call_off_moves_without_room();
   void scale_classes();
-  /// Ends one that is too many. Returns how many are missing.
+  /// Ends some that are too many. Returns how many are missing.
   [[nodiscard]] std::uint32_t scale_in(const model::vnf_class& vnf_class);
   void scale_out(const std::map<std::string, std::uint32_t>& missing);
   const model::vnf_instance& add_instance(const model::vnf_class& vnf_class, const mano::host_node& place);
@@ -167,10 +177,10 @@ private:
   std::map<std::string, std::uint32_t> wanted_;
   std::set<std::string> services_;
   std::map<std::string, known_instance> instances_;
-  /// Into them, during a look only.
-  std::map<std::string, std::vector<known_instance*>> by_class_;
+  std::map<std::string, class_members> by_class_;
   std::map<std::string, seen_instance> seen_;
   published_paths paths_;
+  path_crossings crossings_;
   path_collector collector_;
   time_point scaled_at_{};
   /// Why a class has fewer instances than it should.

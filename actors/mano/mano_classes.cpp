@@ -1,4 +1,5 @@
 // Classes: how many instances there are, and where they go.
+#include "actors/edge/scaler.hpp"
 #include "actors/mano/mano_actor.hpp"
 #include "actors/model/keys.hpp"
 #include "base/log.hpp"
@@ -64,7 +65,7 @@ std::uint32_t mano_actor::scale_in(const model::vnf_class& vnf_class) {
   bool are_settled = true;
   std::vector<known_instance*> scaled;
   std::map<std::string_view, std::uint32_t> by_node;
-  for (auto* each : by_class_[vnf_class.name]) {
+  for (auto* each : by_class_[vnf_class.name].all) {
     auto& known = *each;
     if (is_away(known.row.node, settings_.node_patience))
       continue;
@@ -88,15 +89,21 @@ std::uint32_t mano_actor::scale_in(const model::vnf_class& vnf_class) {
     const bool is_last_elsewhere = wanted > 1 && by_node.size() == 2 && by_node.at(of->row.node) == 1;
     return std::tuple{is_last_elsewhere, of->row.generation > 0, flows_of(of->row.name)};
   };
-  // One at a time, and none while another one is on its way.
-  const bool is_one_to_end = there > wanted && coming == 0 && are_settled && !scaled.empty();
-  if (auto* least = is_one_to_end ? *std::ranges::min_element(scaled, {}, worth) : nullptr;
-      least != nullptr && !least->is_busy) {
-    auto row = least->row;
+  // None while another one is on its way.
+  const auto too_many = there > wanted && coming == 0 && are_settled ? there - wanted : 0;
+  for (auto left = std::min(too_many, spared_at_once(there)); left > 0 && !scaled.empty(); --left) {
+    const auto least = std::ranges::min_element(scaled, {}, worth);
+    auto& known = **least;
+    if (known.is_busy)
+      break;
+    scaled.erase(least);
+    if (--by_node.at(known.row.node) == 0)
+      by_node.erase(known.row.node);
+    auto row = known.row;
     row.phase = instance_phase::ending;
-    least->is_busy = true;
+    known.is_busy = true;
     spdlog::info("class {}: {} instances are enough; {} ends", vnf_class.name, wanted, row.name);
-    write(least->row.name, least->version, std::move(row));
+    write(known.row.name, known.version, std::move(row));
   }
   return wanted - std::min(wanted, there + coming);
 }

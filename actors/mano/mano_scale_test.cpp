@@ -82,6 +82,41 @@ TEST_CASE("a class that is scaled in keeps an instance at another edge, though t
   CHECK(world.candidates("firewall") == std::vector<std::string>{"firewall-3"});
 }
 
+TEST_CASE("of a large class one instance of 32 is made anew at a time, or ended") {
+  mano_world world;
+  auto settings = scaled_firewall(128);
+  (void)world.add_mano("a", settings);
+  world.pass(15s);
+  const auto serving = [&] {
+    return world.read<model::class_digest>(store::table::digests, model::keys::digest("firewall")).value().dealt;
+  };
+  const auto starts = [&] { return world.edges.at("dc1").driver->starts + world.edges.at("dc2").driver->starts; };
+  const auto change_class = [&] {
+    const auto row = model::encode(settings.classes[0]);
+    REQUIRE(world.execute(store::put_op{store::table::catalogue, model::keys::vnf_class("firewall"), row, 0}).ok());
+  };
+  REQUIRE(serving() == 128);
+  SECTION("made anew") {
+    settings.classes[0].setup = {"a later version"};
+    change_class();
+    world.pass(1s);
+    CHECK(serving() == 124);
+    for (int second = 0; second < 150 && starts() < 2 * 128; ++second) {
+      world.pass(1s);
+      REQUIRE(serving() >= 120); // and those that have just begun are not reported yet
+    }
+    CHECK(starts() == 2 * 128);
+  }
+  SECTION("ended") {
+    settings.classes[0].scale = {122, 122, 50};
+    change_class();
+    std::set<std::uint32_t> seen;
+    for (int step = 0; step < 50; ++step, world.pass(100ms))
+      seen.insert(serving());
+    CHECK(seen == std::set<std::uint32_t>{128, 124, 122});
+  }
+}
+
 TEST_CASE("the only instance of a class is drained to move when another one serves, which ends when it has arrived") {
   mano_world world;
   auto settings = scaled_firewall(1);
