@@ -45,6 +45,9 @@ struct weighed_candidate {
 /// Copies choose alike from then on: a copy's choice foretells the original's.
 class chain_chooser {
 public:
+  /// A service with more spares new ones.
+  static constexpr std::size_t many_paths = policy::repertoire::size / 2;
+
   /// @param classes of the chain, in order. @param edge where it is decided. @param branches see model::service.
   chain_chooser(const policy::settings& rule, std::vector<std::string> classes, const std::string& edge,
                 std::uint64_t seed, std::vector<model::chain_branch> branches = {});
@@ -60,7 +63,7 @@ public:
   /// Nobody measures between these two edges any more.
   void erase_link(const std::string& from, const std::string& to);
   /// How many paths the service has: of many, it spares new ones (policy::flow_request).
-  void count_paths(std::size_t published) noexcept { spares_paths_ = published > policy::repertoire::size / 2; }
+  void count_paths(std::size_t published) noexcept { spares_paths_ = published > many_paths; }
 
   /// Why a choice fell as it did: the rule, and for each class of the chain all candidates before the choice was
   /// counted.
@@ -82,6 +85,9 @@ public:
   /// A choice that was not used after all (another edge's decision won): it no longer counts.
   void forget(const std::vector<std::string>& instances);
 
+  /// The same for flows that are to share a chain; 0 without `reuse`.
+  [[nodiscard]] std::uint64_t similarity(model::tenant_id tenant, const five_tuple& tuple) const;
+
 private:
   using places = std::array<std::uint8_t, policy::max_layers>;
   struct hash_of_places {
@@ -102,7 +108,6 @@ private:
   template <class Change>
   void change_delays(Change change);
   [[nodiscard]] route& route_of(const five_tuple& tuple);
-  [[nodiscard]] std::uint64_t similarity(model::tenant_id tenant, const five_tuple& tuple) const;
   [[nodiscard]] const shared_chain& name(route& taken, const places& candidates) const;
   void explain(const route& taken, const policy::chosen_chain& chosen, explanation& why) const;
 

@@ -102,6 +102,58 @@ TEST_CASE("a policy that weighs links has the nearest instances of a large class
   CHECK(decided(w) == "dealt");
 }
 
+TEST_CASE("a module takes a chain of a large class again, though its hand has others, until that is drained") {
+  world w;
+  const bool reuses = GENERATE(true, false);
+  w.web.policy.reuse = reuses ? policy::similarity::source : policy::similarity::none;
+  publish(w, {"first", "second"});
+  const auto deal = [&](const std::string& instance) {
+    for (const auto which : {1u, 0u})
+      w.put(store::table::digests, model::keys::digest("firewall", which), model::encode(hand(which, 2, instance)));
+    w.pass(100ms);
+  };
+  deal("first");
+  CHECK(decided(w) == "first");
+  deal("second");
+  CHECK(decided(w) == (reuses ? "first" : "second"));
+  model::vnf_instance drained{"first", "firewall", "dc", rloc_of_dc};
+  drained.phase = model::instance_phase::draining;
+  w.put(store::table::instances, "first", model::encode(drained));
+  CHECK(decided(w) == "second");
+}
+
+TEST_CASE("a module with many paths over large classes makes no more for instances that have enough") {
+  constexpr int size = 70;
+  world w;
+  w.web.chain = {"firewall", "nat"};
+  w.publish_service();
+  const auto name = [](const std::string& vnf_class, int n) { return vnf_class + "-" + std::to_string(n); };
+  for (const auto& vnf_class : w.web.chain) {
+    for (int n = 0; n < size; ++n)
+      w.put(store::table::instances, name(vnf_class, n),
+            model::encode(model::vnf_instance{name(vnf_class, n), vnf_class, "dc", rloc_of_dc}));
+    for (const auto which : {1u, 0u}) {
+      model::class_digest its{vnf_class, {}, which, 2, size};
+      for (int n = 0; n < size; n += 2)
+        its.candidates.push_back({name(vnf_class, n), "dc", rloc_of_dc});
+      w.put(store::table::digests, model::keys::digest(vnf_class, which), model::encode(its));
+    }
+  }
+  model::path_id id = 0;
+  for (int one = 0; one < size; ++one) // none that the hands make
+    for (int other = 1 - one % 2; other < size; other += 2) {
+      id += 2;
+      w.put(store::table::paths, model::keys::path(id),
+            model::encode(model::service_path{id, "web", {name("firewall", one), name("nat", other)}}));
+    }
+  for (int port = 1; port <= 20; ++port) {
+    const auto tuple = "tcp 10.1.0.7:" + std::to_string(port) + " > 203.0.113.9:80";
+    w.raise(tuple);
+    w.pass(100ms);
+    CHECK(w.published(tuple).value().path <= id);
+  }
+}
+
 TEST_CASE("measured links reach a policy that weighs them") {
   world w;
   w.web.policy = policy::kind::lowest_latency;

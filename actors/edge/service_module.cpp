@@ -52,7 +52,10 @@ caf::behavior service_module::make_behavior() {
       [this](const agent_started&) { ask_for_flows(); }, // the former one may not have told of all
       [this](left_rows_due) { erase_left_rows(); },
       [this](const lease_regained&) { publish_again(); },
-      [this](const edges_unreachable& news) { chooser_.unreachable(news.edges); },
+      [this](const edges_unreachable& news) {
+        chooser_.unreachable(news.edges);
+        stock_.unreachable(news.edges);
+      },
       [this](runtime::tick_atom) { publish_waiting(); },
       [this](const foretell_decision& question) { return foretell(question); },
   }
@@ -84,8 +87,9 @@ void service_module::watch_global_state() {
     const auto path =
         event.what == watch_event::kind::put ? model::decode<model::service_path>(event.entry.value) : std::nullopt;
     if (path && is_mine(*path))
-      paths_.put(*id, path->instances);
-    else if (const auto chain = paths_.erase(*id); !chain.empty() && event.what == watch_event::kind::erase)
+      return learn_path(*id, path->instances);
+    stock_.remove(*id);
+    if (const auto chain = paths_.erase(*id); !chain.empty() && event.what == watch_event::kind::erase)
       put_back(chain, *id);
   });
 }
@@ -149,6 +153,9 @@ void service_module::offer(const model::class_digest& candidates) {
   for (const auto& each : candidates.candidates)
     names.push_back(each.instance);
   chooser_.update(candidates);
+  stock_.update(candidates);
+  if (stock_.is_needed() && !unread_classes_)
+    watch_instances();
 }
 
 void service_module::follow_class(const watch_event& event) {
@@ -185,7 +192,7 @@ void service_module::decide(const packet_in_batch& batch) {
   std::vector<std::vector<std::string>> new_chains;
   const auto now = clock().now().time_since_epoch();
   const std::string nowhere;
-  chooser_.count_paths(paths_.size());
+  chooser_.count_paths(stock_.is_needed() ? 0 : paths_.size()); // hands have no lasting repertoire
   hashes_.clear();
   for (const auto& packet : batch.items)
     hashes_.push_back(flow_memory::hash_of(connection_of(packet)));
@@ -210,6 +217,8 @@ void service_module::decide(const packet_in_batch& batch) {
       answers.refusals.push_back(refusal(packet, drop_reason::decision_refused));
       continue;
     }
+    if (stock_.is_needed())
+      fit_to_stock(*chain, packet, why, true);
     fit_to_tags(*chain, packet, why);
     if (packet.trace != 0)
       note_choice(packet, *chain, why);
@@ -298,7 +307,7 @@ void service_module::split(const std::vector<std::string>& chain) {
 }
 
 void service_module::path_is_known(const std::vector<std::string>& chain, model::path_id id) {
-  paths_.put(id, chain);
+  learn_path(id, chain);
   if (counts_crossings_) // before the watch tells
     crossings_.put(id, chain);
   growing_.erase(chain);

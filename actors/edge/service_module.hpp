@@ -22,6 +22,7 @@
 #include "actors/edge/messages.hpp"
 #include "actors/edge/near_instances.hpp"
 #include "actors/edge/path_crossings.hpp"
+#include "actors/edge/path_stock.hpp"
 #include "actors/model/codec.hpp"
 #include "actors/store/actor_store.hpp"
 #include "actors/store/background_window.hpp"
@@ -148,12 +149,17 @@ private:
   void answer(program_flows answers);
   [[nodiscard]] bool ready() const;
 
-  // service_module_chains.cpp: when the chain that was chosen can't have a path.
+  // service_module_chains.cpp: when the chain that was chosen is not to have a path.
   using chain_list = std::vector<const std::vector<std::string>*>;
   [[nodiscard]] chain_list published_chains() const;
   [[nodiscard]] const std::vector<std::string>* nearest_chain(const chain_list& among,
                                                               const std::vector<std::string>& wanted,
                                                               const dataplane::packet_in& packet) const;
+  void watch_instances();
+  void learn_path(model::path_id id, const std::vector<std::string>& chain);
+  /// @param is_real else it is only foretold.
+  void fit_to_stock(shared_chain& chain, const dataplane::packet_in& packet, chain_chooser::explanation& why,
+                    bool is_real);
   void follow_rewriting(const model::vnf_class& vnf_class);
   [[nodiscard]] std::size_t crowding_of(const std::vector<std::string>& chain) const;
   [[nodiscard]] std::optional<chain_paths::choice> take_path(const shared_chain& chain);
@@ -200,6 +206,9 @@ private:
   near_instances near_{store_, settings_.edge, [this](const auto& candidates) { offer(candidates); }};
   /// Of this service, as published.
   chain_paths paths_;
+  path_stock stock_{settings_.service, paths_, settings_.seed};
+  /// Those whose instances have not all been told yet; nothing until the stock needs them.
+  std::optional<std::set<std::string>> unread_classes_;
   /// The places in the chain of classes that rewrite; and of all services, counted from when there first is one.
   std::vector<std::size_t> rewriting_;
   path_crossings crossings_;

@@ -1,6 +1,7 @@
 // When the chain that was chosen can't have a path, a flow takes the nearest one that has: while the store does not
 // answer, and where a function that rewrites is crowded. That has a VLAN for each path, and flows on a path without
 // one are lost, so the paths of all services across it are counted (docs/descriptors.md, "Functions that rewrite").
+// Where a class is large, most chains are not to have one (path_stock.hpp).
 
 #include "actors/edge/service_module.hpp"
 
@@ -49,6 +50,40 @@ const std::vector<std::string>* service_module::nearest_chain(const chain_list& 
   std::ranges::sort(nearest, [](const auto* one, const auto* other) { return *one < *other; });
   const auto lot = hash_text(model::keys::flow(packet.tenant, packet.tuple), settings_.seed);
   return nearest.empty() ? nullptr : nearest[lot % nearest.size()];
+}
+
+void service_module::watch_instances() {
+  for (const auto& vnf_class : unread_classes_.emplace(settings_.service.chain.begin(), settings_.service.chain.end()))
+    (void)store_.watch_containing(
+        store::table::instances, vnf_class, [this, vnf_class](const store::watch_event& event) {
+          if (event.what == store::watch_event::kind::live)
+            unread_classes_->erase(vnf_class);
+          if (event.what == store::watch_event::kind::put || event.what == store::watch_event::kind::erase)
+            stock_.update(event.entry.key, value_of<model::vnf_instance>(event));
+        });
+}
+
+void service_module::learn_path(model::path_id id, const std::vector<std::string>& chain) {
+  stock_.remove(id);
+  paths_.put(id, chain);
+  stock_.add(id);
+}
+
+void service_module::fit_to_stock(shared_chain& chain, const dataplane::packet_in& packet,
+                                  chain_chooser::explanation& why, bool is_real) {
+  const path_stock::request flow{chain, chooser_.similarity(packet.tenant, packet.tuple),
+                                 clock().now().time_since_epoch()};
+  const auto reused = stock_.reused(flow);
+  const bool knows_all = paths_live_ && unread_classes_ && unread_classes_->empty(); // or each would lack paths
+  const auto other = reused || !knows_all ? reused : stock_.instead_of(flow);
+  if (is_real)
+    stock_.count(flow, other.value_or(chain), reused.has_value());
+  if (!other || *other == chain)
+    return;
+  chain = *other;
+  if (packet.trace != 0 || !is_real)
+    why.reason +=
+        reused ? "; but a similar flow's chain is kept" : "; then a like chain that has a path, as there are many";
 }
 
 void service_module::follow_rewriting(const model::vnf_class& vnf_class) {

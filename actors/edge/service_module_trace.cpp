@@ -120,6 +120,8 @@ caf::result<foretold_decision> service_module::foretell(const foretell_decision&
       decision.entries.push_back(foretold(entry(packet.trace, "no_candidate", {{"class", chain.error().vnf_class}})));
       return decision;
     }
+    if (stock_.is_needed())
+      fit_to_stock(*chain, packet, why, false);
     fit_to_tags(*chain, packet, why);
     auto decided = foretold(entry(packet.trace, "decided",
                                   {{"chain", joined(*chain)},
