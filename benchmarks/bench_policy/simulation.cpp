@@ -11,7 +11,6 @@
 namespace glocal::bench {
 namespace {
 
-using policy::layer_width;
 using clock = std::chrono::steady_clock;
 
 class decider {
