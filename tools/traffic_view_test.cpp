@@ -57,6 +57,13 @@ TEST_CASE("edges' traffic adds up by service and tenant, as rates between two lo
   CHECK(tables.find("10.1.0.8") == std::string::npos);
 }
 
+TEST_CASE("a link of a chain that is not published is estimated") {
+  auto known = context();
+  known.instances["instances"].push_back({{"name", "fw-2"}, {"node", "b"}});
+  const traffic_sample sample{"a", {{"paths", json::array()}}, {{"paths", {path("web", "fw-2", 1, 1, 0, 0)}}}, 1};
+  CHECK(traffic_summary({sample}, known)["services"][0]["latency_us"] == 400);
+}
+
 TEST_CASE("each edge's rates are over the time between its own answers, also when it has started again") {
   const auto having = [](int packets) { return json{{"paths", {path("web", "fw-1", 1, 1, packets, 0)}}}; };
   const std::vector<traffic_sample> samples{

@@ -160,6 +160,9 @@ TEST_CASE("a new instance gets its share of a service that has paths enough, als
   const auto name = w.start(vnf_class, 1000).row.name;
   (void)w.run(40);
   CHECK(w.utilisation(name) == Approx(w.utilisation(vnf_class + "-0")).epsilon(0.5));
+  // Were those of the small class on as few paths, the others on these would have four times their capacity.
+  CHECK(std::ranges::all_of(
+      w.members, [&](const auto& each) { return each.second.row.vnf_class == "c2" || w.utilisation(each.first) < 2; }));
 }
 
 TEST_CASE("no chain is taken from stock with an instance that takes no flows") {
