@@ -196,6 +196,8 @@ std::optional<shared_chain> path_stock::instead_of(const request& flow) {
 
 /// It is remembered by the id that its path has or will have as a rule, and by its hash: a path may be steered away.
 std::optional<shared_chain> path_stock::reused(const request& flow) {
+  if (flow.similarity == 0)
+    return std::nullopt;
   const auto* known = reusable_.find(key_of_reuse(flow), flow.now);
   const auto* names = known == nullptr ? nullptr : paths_.chain_of(static_cast<model::path_id>(known->instances[0]));
   if (const auto chain = resolve(names); !chain || !is_usable(*chain))

@@ -53,6 +53,16 @@ model::class_digest digest(const std::vector<std::pair<std::string, std::uint64_
   return out;
 }
 
+scale_requests edge_with_large_class() {
+  scale_requests out{"here"};
+  model::vnf_class large;
+  large.name = "fw";
+  large.capacity = 100;
+  large.scale = {1, 200, 50};
+  out.update("fw", large);
+  return out;
+}
+
 } // namespace
 
 TEST_CASE("edges that have an instance of a class ask for the same number, once") {
@@ -83,12 +93,7 @@ TEST_CASE("edges that have an instance of a class ask for the same number, once"
 }
 
 TEST_CASE("a class that is dealt is scaled by the number of all its instances, whichever share the first hand has") {
-  scale_requests here{"here"};
-  model::vnf_class large;
-  large.name = "fw";
-  large.capacity = 100;
-  large.scale = {1, 200, 50};
-  here.update("fw", large);
+  auto here = edge_with_large_class();
   const auto [flows, wanted] = GENERATE(table<std::uint64_t, std::uint32_t>({{1, 63}, {100, 130}}));
   std::vector<scale_requests::request> due;
   for (int second = 0; second < 20 && due.empty(); ++second) {
@@ -109,12 +114,7 @@ TEST_CASE("of a large class one instance of 32 is taken away at a time, as far a
 }
 
 TEST_CASE("an edge that is seldom in the first hand does not take two idle moments for an idle time") {
-  scale_requests here{"here"};
-  model::vnf_class large;
-  large.name = "fw";
-  large.capacity = 100;
-  large.scale = {1, 200, 50};
-  here.update("fw", large);
+  auto here = edge_with_large_class();
   for (int second = 0; second <= 30; ++second) {
     const bool is_dealt = second % 30 == 0;
     model::class_digest first{"fw", {}, 0, 2, 100};
