@@ -61,6 +61,24 @@ void chain_chooser::update(const model::class_digest& digest) {
   refresh(digest.vnf_class);
 }
 
+void chain_chooser::update(const std::string& vnf_class, const members& all) {
+  if (all.empty()) {
+    whole_.erase(vnf_class);
+    return;
+  }
+  std::vector<std::string> reached;
+  for (const auto& [instance, edge] : all)
+    if (!unreachable_.contains(edge))
+      reached.push_back(instance);
+  const policy::maglev_table table{reached};
+  whole_[vnf_class] = std::make_shared<const whole_class>(whole_class{all, std::move(reached), table});
+}
+
+bool chain_chooser::is_member(const std::string& vnf_class, const std::string& instance) const {
+  const auto whole = whole_.find(vnf_class);
+  return whole != whole_.end() && std::ranges::binary_search(whole->second->reached, instance);
+}
+
 void chain_chooser::when_down(const std::string& vnf_class, model::fallback rule) {
   if (rule == model::fallback::pass ? optional_.insert(vnf_class).second : optional_.erase(vnf_class) > 0)
     refresh(vnf_class);
@@ -70,8 +88,11 @@ void chain_chooser::unreachable(std::set<std::string> edges) {
   if (edges == unreachable_)
     return;
   unreachable_ = std::move(edges);
-  for (const auto& vnf_class : classes_)
+  for (const auto& vnf_class : classes_) {
     refresh(vnf_class);
+    if (const auto whole = whole_.find(vnf_class); whole != whole_.end())
+      update(vnf_class, whole->second->all);
+  }
 }
 
 void chain_chooser::refresh(const std::string& vnf_class) {
@@ -145,10 +166,11 @@ expected<shared_chain, no_candidate> chain_chooser::choose(model::tenant_id tena
     return name(taken, {});
   }
   policy::flow_request flow;
-  // Of the flow's key, so that both directions of a connection hash alike.
-  if (rule_.kind == policy::kind::consistent)
-    flow.hash = hash_text(model::keys::flow(tenant, tuple));
   flow.similarity = similarity(tenant, tuple);
+  // Of the flow's key, so that both directions of a connection hash alike. No hand keeps a chain for similar flows.
+  if (rule_.kind == policy::kind::consistent)
+    flow.hash = policy::random_source::mix(
+        flow.similarity != 0 && !whole_.empty() ? flow.similarity : hash_text(model::keys::flow(tenant, tuple)));
   flow.now = now;
   flow.spares_paths = spares_paths_;
   if (!egress.empty())
@@ -158,7 +180,24 @@ expected<shared_chain, no_candidate> chain_chooser::choose(model::tenant_id tena
     return unexpected{no_candidate{taken.planner->classes()[chosen.error().index]}};
   if (why != nullptr)
     explain(taken, *chosen, *why);
-  return name(taken, chosen->candidates);
+  const auto& chain = name(taken, chosen->candidates);
+  return whole_.empty() ? chain : among_all(chain, flow.hash, why);
+}
+
+shared_chain chain_chooser::among_all(const shared_chain& of_hands, std::uint64_t hash, explanation* why) const {
+  auto out = of_hands.instances();
+  for (std::size_t place = 0; place < out.size(); ++place) {
+    const auto known = whole_.find(classes_[place]);
+    if (known == whole_.end() || known->second->reached.empty() || out[place] == model::not_crossed)
+      continue;
+    const auto& [all, reached, table] = *known->second;
+    out[place] = reached[table.find(hash)];
+    if (why == nullptr)
+      continue;
+    why->classes[place] = {{.instance = out[place], .node = all.at(out[place]), .drawn = true, .chosen = true}};
+    why->reason += ", among all " + std::to_string(reached.size()) + " of " + classes_[place];
+  }
+  return out;
 }
 
 const shared_chain& chain_chooser::name(route& taken, const places& candidates) const {

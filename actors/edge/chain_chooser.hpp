@@ -8,10 +8,12 @@
 #include "actors/edge/shared_chain.hpp"
 #include "actors/model/model.hpp"
 #include "actors/policy/chain_planner.hpp"
+#include "actors/policy/maglev.hpp"
 
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -54,6 +56,13 @@ public:
 
   /// A newer digest of a class; an empty one means no healthy instance is known.
   void update(const model::class_digest& digest);
+  /// Instances by name, and their edges.
+  using members = std::map<std::string, std::string>;
+  /// All candidates of a class that is dealt in hands: `consistent` chooses among these. None: the digest has them all.
+  /// REQUIRES: at most policy::maglev_table::size.
+  void update(const std::string& vnf_class, const members& all);
+  /// Whether it is one of those, at an edge that answers.
+  [[nodiscard]] bool is_member(const std::string& vnf_class, const std::string& instance) const;
   /// What happens while no instance of the class is healthy: with `pass` chains have model::bypassed in its place.
   void when_down(const std::string& vnf_class, model::fallback rule);
   /// Edges that do not answer this one: their instances are no candidates here, whatever is published.
@@ -103,6 +112,15 @@ private:
     std::unordered_map<places, shared_chain, hash_of_places> named;
   };
 
+  /// Those members of a class whose edges answer.
+  struct whole_class {
+    members all;
+    std::vector<std::string> reached;
+    policy::maglev_table table;
+  };
+
+  /// The chain with its instances of large classes chosen among all members.
+  [[nodiscard]] shared_chain among_all(const shared_chain& of_hands, std::uint64_t hash, explanation* why) const;
   /// Offers the planners what is left of the class's digest.
   void refresh(const std::string& vnf_class);
   template <class Change>
@@ -117,6 +135,7 @@ private:
   /// By the branches taken: bit i says whether branches_[i] is.
   std::vector<route> routes_;
   std::map<std::string, model::class_digest> digests_;
+  std::map<std::string, std::shared_ptr<const whole_class>> whole_;
   /// Classes that chains go without while they are down.
   std::set<std::string> optional_;
   std::set<std::string> unreachable_;

@@ -108,7 +108,10 @@ void service_module::follow_digest(const std::string& vnf_class, const watch_eve
   else if (event.what != watch_event::kind::erase)
     return;
   digest.vnf_class = vnf_class;
-  follow_hand(vnf_class, digest.hands);
+  if (settings_.service.policy.kind == policy::kind::consistent)
+    all_hands_.follow(digest);
+  else
+    follow_hand(vnf_class, digest.hands);
   // Until the own hand is there the first one serves.
   if (const auto& known = digests_[vnf_class]; known.hand == 0 || !known.has_hand)
     take(digest, event.entry.version);

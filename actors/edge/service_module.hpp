@@ -14,6 +14,7 @@
 // State: rebuilt from watches after a restart; what an earlier incarnation decided it takes over from the switch,
 // and of the rest it erases the rows (left_rows.hpp).
 
+#include "actors/edge/all_hands.hpp"
 #include "actors/edge/chain_chooser.hpp"
 #include "actors/edge/chain_paths.hpp"
 #include "actors/edge/flow_eraser.hpp"
@@ -204,6 +205,7 @@ private:
   actor_store store_;
   chain_chooser chooser_;
   near_instances near_{store_, settings_.edge, [this](const auto& candidates) { offer(candidates); }};
+  all_hands all_hands_{store_, [this](const auto& vnf_class, const auto& all) { chooser_.update(vnf_class, all); }};
   /// Of this service, as published.
   chain_paths paths_;
   path_stock stock_{settings_.service, paths_, settings_.seed};

@@ -12,8 +12,8 @@ maglev_table::maglev_table(const std::vector<std::string>& backends) {
   if (backends.empty())
     return;
   // Who fills first gets the contested entries: a digest's order changes with the load, that of names does not.
-  std::vector<std::uint8_t> order(backends.size());
-  std::iota(order.begin(), order.end(), std::uint8_t{0});
+  std::vector<std::uint16_t> order(backends.size());
+  std::iota(order.begin(), order.end(), std::uint16_t{0});
   std::sort(order.begin(), order.end(), [&](auto a, auto b) { return backends[a] < backends[b]; });
 
   // Backend i prefers the entries (offset + n x skip) mod size, n = 0, 1, ...: a permutation, because size is prime.

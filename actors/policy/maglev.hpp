@@ -15,21 +15,21 @@ namespace glocal::policy {
 
 class maglev_table {
 public:
-  /// Prime, as the permutations need, and over 100 x the 64 backends there may be (NSDI 2016: then shares differ by at
-  /// most 1 %).
+  /// Prime, as the permutations need. Shares differ by one entry at most: under 1 % for 64 backends, a quarter for
+  /// 2,000. All classes of a chain look up the same entry, so there are no more chains than that.
   static constexpr std::size_t size = 8191;
-  static constexpr std::uint8_t none = 0xff;
+  static constexpr std::uint16_t none = 0xffff;
 
   maglev_table() { entries_.fill(none); }
-  /// REQUIRES: at most 64 names, all different. Cost: about 0.1 ms.
+  /// REQUIRES: at most `size` names, all different. Cost: about 0.1 ms for 64.
   explicit maglev_table(const std::vector<std::string>& backends);
 
   /// Position in `backends` for a hash; `none` when there are no backends.
-  [[nodiscard]] std::uint8_t find(std::uint64_t hash) const noexcept { return entries_[hash % size]; }
-  [[nodiscard]] const std::array<std::uint8_t, size>& entries() const noexcept { return entries_; }
+  [[nodiscard]] std::uint16_t find(std::uint64_t hash) const noexcept { return entries_[hash % size]; }
+  [[nodiscard]] const std::array<std::uint16_t, size>& entries() const noexcept { return entries_; }
 
 private:
-  std::array<std::uint8_t, size> entries_;
+  std::array<std::uint16_t, size> entries_;
 };
 
 } // namespace glocal::policy

@@ -37,7 +37,7 @@ TEST_CASE("Maglev's table size is prime") {
 
 TEST_CASE("every backend has the same share of the table, to one entry") {
   const auto count = GENERATE(1, 2, 3, 10, 63, 64);
-  std::map<std::uint8_t, std::size_t> shares;
+  std::map<std::uint16_t, std::size_t> shares;
   const maglev_table table{backends(count)};
   for (const auto backend : table.entries())
     ++shares[backend];

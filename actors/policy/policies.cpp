@@ -216,8 +216,7 @@ public:
   }
   std::uint64_t offer(std::size_t index, const layer& of, const flow_request& flow, random_source&,
                       layer_costs& costs) noexcept override {
-    // The classes of a chain are independent of each other.
-    return offer_only(tables_[index].find(random_source::mix(flow.hash + index)), of, costs);
+    return offer_only(tables_[index].find(flow.hash), of, costs);
   }
   std::string reason() const override { return "by the hash of the connection (Maglev)"; }
 

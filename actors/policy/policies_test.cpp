@@ -1,5 +1,6 @@
 // Each policy for itself: what it chooses from, and what becomes of a crowd of edges that see the same old state.
 #include "actors/policy/chain_planner.hpp"
+#include "actors/policy/maglev.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -150,18 +151,24 @@ TEST_CASE("consistent sends a connection to the same instance from every edge, b
   CHECK(moved < 2000 * 5 / 100);
 }
 
-TEST_CASE("consistent hashes the classes of a chain apart") {
-  chain_planner planner{kind::consistent, {"fw", "opt"}, "edge", 1};
-  planner.update("fw", many(8));
-  planner.update("opt", many(8));
-  int same = 0;
-  for (std::uint64_t hash = 0; hash < 800; ++hash) {
-    flow_request flow;
-    flow.hash = hash;
-    const auto chain = *planner.choose(flow);
-    same += chain.candidates[0] == chain.candidates[1];
+TEST_CASE("consistent hashes the classes of a chain apart, and makes no more chains than its table has entries") {
+  const std::vector<std::string> classes{"fw", "opt", "nat"};
+  chain_planner planner{kind::consistent, classes, "edge", 1};
+  for (const auto& vnf_class : classes) {
+    auto its = many(64);
+    for (auto& each : its)
+      each.instance = vnf_class + each.instance;
+    planner.update(vnf_class, its);
   }
-  CHECK(same == Approx(100).margin(50));
+  int same = 0;
+  std::set<std::vector<std::string>> chains;
+  for (std::uint64_t n = 0; n < 64'000; ++n) {
+    const auto chain = *planner.choose({.hash = random_source::mix(n)});
+    same += chain.candidates[0] == chain.candidates[1];
+    chains.insert(planner.instances(chain));
+  }
+  CHECK(same == Approx(1000).margin(500));
+  CHECK(chains.size() <= maglev_table::size);
 }
 
 TEST_CASE("lowest latency weighs a near busy instance against a far idle one") {

@@ -15,7 +15,7 @@ namespace glocal::policy {
 
 /// What of a flow a policy may look at.
 struct flow_request {
-  /// Of the canonical tuple, so that both directions agree. Used by `consistent`.
+  /// Of the canonical tuple, so that both directions agree; well mixed. Used by `consistent`.
   std::uint64_t hash = 0;
   /// The same for similar flows; 0 when the flow is like no other.
   std::uint64_t similarity = 0;

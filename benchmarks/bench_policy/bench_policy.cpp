@@ -137,7 +137,7 @@ int main(int argc, char** argv) {
     for (const auto seen : {digest_kind::least, digest_kind::dealt})
       for (const auto& rule :
            {policy::settings{kind::least_loaded}, sampled(kind::least_loaded, 64), policy::settings{kind::round_robin},
-            policy::settings{kind::weighted}, policy::settings{kind::consistent}, policy::settings{kind::combined}})
+            policy::settings{kind::weighted}, policy::settings{kind::combined}})
         take(simulate(p, rule, seen));
     for (const auto seen : {digest_kind::dealt, digest_kind::near})
       for (const auto& rule :
