@@ -17,10 +17,8 @@ void publish(world& w, const std::vector<std::string>& instances) {
     w.put(store::table::instances, name, model::encode(model::vnf_instance{name, "firewall", "dc", rloc_of_dc}));
 }
 
-/// The instance the next flow gets.
-std::string decided(world& w) {
-  static int port = 1000;
-  const auto tuple = "tcp 10.1.0.7:" + std::to_string(++port) + " > 203.0.113.9:80";
+/// The instance that a flow gets.
+std::string decided(world& w, const std::string& tuple) {
   w.raise(tuple);
   w.pass(100ms);
   const auto record = w.published(tuple);
@@ -28,6 +26,11 @@ std::string decided(world& w) {
     return "none";
   const auto path = w.execute(store::get_op{store::table::paths, model::keys::path(record->path)}).found;
   return model::decode<model::service_path>(path->value)->instances.at(0);
+}
+
+std::string decided(world& w) {
+  static int port = 1000;
+  return decided(w, "tcp 10.1.0.7:" + std::to_string(++port) + " > 203.0.113.9:80");
 }
 
 model::class_digest hand(std::uint32_t which, std::uint32_t of, const std::string& instance,
@@ -151,6 +154,69 @@ TEST_CASE("a module with many paths over large classes makes no more for instanc
     w.raise(tuple);
     w.pass(100ms);
     CHECK(w.published(tuple).value().path <= id);
+  }
+}
+
+TEST_CASE("cut off from the store, a flow takes a path through a large class's instance that is in no hand now") {
+  world w;
+  w.web.affinity = model::affinity::provisional;
+  w.web.policy = GENERATE(policy::kind::least_loaded, policy::kind::consistent);
+  publish(w, {"in-this-hand", "in-the-other"});
+  w.put(store::table::paths, model::keys::path(2), model::encode(model::service_path{2, "web", {"in-the-other"}}));
+  const auto own = w.web.policy.kind == policy::kind::consistent ? 0 : policy::hand_of("e1", 2);
+  for (const auto which : {1u, 0u})
+    w.put(store::table::digests, model::keys::digest("firewall", which),
+          model::encode(hand(which, 2, which == own ? "in-this-hand" : "in-the-other")));
+  w.pass(1s);
+  w.simulation.network().partition({{"e1"}, {"s1"}});
+  for (int port = 1; port <= 10; ++port)
+    w.raise("tcp 10.1.0.7:" + std::to_string(port) + " > 203.0.113.9:80");
+  w.pass(3s);
+  CHECK(w.fast_path.all<dataplane::install_flow>().size() == 10);
+}
+
+TEST_CASE("consistent gives a connection the same instance of a large class, however that is dealt") {
+  world w;
+  w.web.policy = policy::kind::consistent;
+  std::vector<std::string> all;
+  for (int n = 0; n < 150; ++n)
+    all.push_back("fw-" + std::to_string(n));
+  publish(w, all);
+  policy::random_source random{1};
+  const auto deal = [&](std::uint32_t from_hand) {
+    const auto hands = policy::deal(all.size(), random);
+    for (auto which = static_cast<std::uint32_t>(hands.size()); which-- > from_hand;) {
+      model::class_digest its{
+          "firewall", {}, which, static_cast<std::uint32_t>(hands.size()), static_cast<std::uint32_t>(all.size())};
+      for (const auto place : hands[which])
+        its.candidates.push_back({all[place], place % 2 == 0 ? "dc" : "dc2", rloc_of_dc});
+      w.put(store::table::digests, model::keys::digest("firewall", which), model::encode(its));
+    }
+    w.pass(100ms);
+  };
+  deal(0);
+  auto among = all;
+  SECTION("it is dealt again") {
+    deal(0);
+  }
+  SECTION("half a deal has come") {
+    deal(2);
+  }
+  SECTION("it is smaller") {
+    all.resize(GENERATE(149, 100, 10));
+    among = all;
+    deal(0);
+  }
+  SECTION("an edge does not answer") {
+    caf::anon_send(w.e1.directory->find(edge_names::service_module("e1", "web")), edges_unreachable{{"dc2"}});
+    w.pass(100ms);
+    std::erase_if(among, [](const auto& name) { return name.back() % 2 == 1; });
+  }
+  const policy::maglev_table table{among};
+  for (int port = 1; port <= 20; ++port) {
+    const auto tuple = "tcp 10.1.0.7:" + std::to_string(port) + " > 203.0.113.9:80";
+    const auto hash = policy::random_source::mix(hash_text(model::keys::flow(0, parse_five_tuple(tuple).value())));
+    CHECK(decided(w, tuple) == among[table.find(hash)]);
   }
 }
 

@@ -29,7 +29,7 @@ float path_stock::instance::utilisation() const {
 }
 
 path_stock::path_stock(const model::service& service, const chain_paths& paths, std::uint64_t seed)
-    : service_{service.name}, policy_{service.policy.kind}, paths_{paths}, random_{seed},
+    : service_{service.name}, policy_{service.policy}, paths_{paths}, random_{seed},
       reusable_{service.policy.reuse == policy::similarity::none ? std::chrono::milliseconds{0}
                                                                  : service.policy.reuse_for} {
   for (const auto& name : service.chain)
@@ -43,16 +43,34 @@ void path_stock::update(const model::class_digest& candidates) {
     of.dealt_since = of.digests;
   const auto count = candidates.candidates.size();
   of.size = candidates.dealt != 0 ? candidates.dealt : count * candidates.hands;
+  of.unread = candidates.candidates;
   largest_ = 0;
-  is_needed_ = false;
-  for (const auto& [name, each] : classes_) {
+  for (const auto& [name, each] : classes_)
     largest_ = std::max(largest_, each.size);
-    is_needed_ |= each.hands > 1 && policy_ != policy::kind::weighted && policy_ != policy::kind::consistent;
+  if (is_needed_ = lacks_bound(); !is_needed_)
+    return;
+  for (auto& [name, each] : classes_)
+    read_latest(each);
+  review();
+}
+
+bool path_stock::lacks_bound() const {
+  bool is_dealt = false;
+  double chains = 1;
+  for (const auto& [name, each] : classes_) {
+    is_dealt |= each.hands > 1;
+    chains *= static_cast<double>(std::max<std::size_t>(1, each.size));
   }
-  if (!is_needed_)
+  return policy_.kind != policy::kind::consistent &&
+         (is_dealt || (policy_.kind != policy::kind::least_loaded && chains > policy::repertoire::size));
+}
+
+void path_stock::read_latest(class_state& of) {
+  const auto latest = std::exchange(of.unread, {});
+  if (latest.empty())
     return;
   float flows = 0, capacity = 0, with_capacity = 0;
-  for (const auto& each : candidates.candidates) {
+  for (const auto& each : latest) {
     auto& known = instances_[each.instance];
     known.seen_in = of.digests;
     known.own = 0;
@@ -60,9 +78,15 @@ void path_stock::update(const model::class_digest& candidates) {
     capacity += static_cast<float>(each.capacity);
     with_capacity += each.capacity > 0 ? 1 : 0;
   }
-  of.mean_flows = flows / static_cast<float>(std::max<std::size_t>(count, 1));
+  of.mean_flows = flows / static_cast<float>(latest.size());
   of.mean_capacity = with_capacity > 0 ? capacity / with_capacity : std::max(1.0f, 2 * of.mean_flows); // as a layer's
-  review();
+}
+
+std::uint64_t path_stock::kind_of(const model::vnf_instance& row) const {
+  if (policy::weighs_links(policy_.kind))
+    return hash_text(row.node);
+  const auto named = std::ranges::find(policy_.weights, row.name, &policy::instance_weight::instance);
+  return named == policy_.weights.end() ? 1 : named->weight;
 }
 
 void path_stock::update(const std::string& name, const std::optional<model::vnf_instance>& row) {
@@ -74,6 +98,7 @@ void path_stock::update(const std::string& name, const std::optional<model::vnf_
   auto& known = instances_[name];
   known.of = &of->second;
   known.node = row->node;
+  known.kind = kind_of(*row);
   known.takes_flows = row->takes_flows();
   known.capacity = static_cast<float>(row->capacity);
 }
@@ -110,18 +135,25 @@ std::optional<path_stock::resolved> path_stock::resolve(const chain_paths::chain
     if (known == instances_.end() || known->second.of != chain_[place])
       return std::nullopt;
     out.instances.push_back(&known->second);
-    out.kind = hash_text(policy::weighs_links(policy_) ? std::string_view{known->second.node} : "anywhere", out.kind);
+    out.kind = hash_bytes(&known->second.kind, sizeof known->second.kind, out.kind);
   }
   return out;
 }
 
+bool path_stock::is_usable(const instance& one) const {
+  const auto& of = *one.of;
+  const bool is_candidate = of.hands <= 1 ? one.seen_in == of.digests
+                                          : of.digests - std::max(one.seen_in, of.dealt_since) < rounds * of.hands;
+  return is_candidate && one.takes_flows && !unreachable_.contains(one.node);
+}
+
 bool path_stock::is_usable(const resolved& chain) const {
-  return std::ranges::all_of(chain.instances, [this](const instance* one) {
-    const auto& of = *one->of;
-    const bool is_candidate = of.hands <= 1 ? one->seen_in == of.digests
-                                            : of.digests - std::max(one->seen_in, of.dealt_since) < rounds * of.hands;
-    return is_candidate && one->takes_flows && !unreachable_.contains(one->node);
-  });
+  return std::ranges::all_of(chain.instances, [this](const instance* one) { return is_usable(*one); });
+}
+
+bool path_stock::may_take_flows(const std::string& name) const {
+  const auto known = is_needed_ ? instances_.find(name) : instances_.end();
+  return known != instances_.end() && known->second.of != nullptr && is_usable(known->second);
 }
 
 std::size_t path_stock::quota_of(const instance& one) const {

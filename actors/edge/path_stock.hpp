@@ -1,10 +1,10 @@
 #pragma once
-// Chains that have a path already, to take the place of new ones where a class is large.
+// Chains that have a path already, to take the place of new ones where there could be millions.
 //
-// Hands are dealt anew each second (actors/policy/deal.hpp), so with a free choice nearly each flow would have a path
-// of its own, which all edges watch. So once a service has many paths, a chain gets one only while some instance of it
-// has less than its *quota*. Else one published chain through each of its instances is drawn, and the least loaded of
-// them is taken; for a policy that weighs links they lead through the same edges.
+// With a free choice nearly each flow would have a path of its own, which all edges watch. So once a service has many
+// paths, a chain gets one only while some instance of it has less than its *quota*. Else one published chain through
+// each of its instances is drawn, and the least loaded of them is taken. They are like it in what the policy chose it
+// for: they lead through the same edges, or through instances of the same weights.
 //
 // Of the other instances on such a chain no fresh word is needed: paths are led round those that fail, rows say which
 // take flows, and load that is some hands old still tells the full from the empty. For the same reason `reuse` can keep
@@ -56,8 +56,11 @@ public:
   void remove(model::path_id id);
   void add(model::path_id id);
 
-  /// Some class is dealt, and the policy is not one that names its instances (`weighted`, `consistent`).
+  /// The classes make many chains, and the policy has no bound of its own: `consistent` has its table, and
+  /// `least-loaded` its repertoire while no class is dealt in hands (actors/policy/deal.hpp).
   [[nodiscard]] bool is_needed() const noexcept { return is_needed_; }
+  /// By its row, its edge and the digests lately; false unless is_needed().
+  [[nodiscard]] bool may_take_flows(const std::string& name) const;
 
   struct request {
     /// The policy's choice.
@@ -81,6 +84,8 @@ private:
     std::uint64_t digests = 0, dealt_since = 0;
     /// For instances of which nothing else is known.
     float mean_flows = 0, mean_capacity = 1;
+    /// Of the latest digest, until the stock is needed.
+    std::vector<model::class_digest::candidate> unread;
   };
   /// By kind of chain; lowest id first.
   using shelves = std::map<std::uint64_t, std::vector<model::path_id>>;
@@ -88,6 +93,8 @@ private:
     /// Null without a row.
     const class_state* of = nullptr;
     std::string node;
+    /// The same for those that the policy does not tell apart.
+    std::uint64_t kind = 0;
     bool takes_flows = false;
     /// As of digest `seen_in`, 0: of none; and this edge's flows since, as of digest `counted_in`.
     float flows = 0, capacity = 0, own = 0;
@@ -104,8 +111,12 @@ private:
     std::uint64_t kind = 0;
   };
 
+  [[nodiscard]] bool lacks_bound() const;
+  void read_latest(class_state& of);
+  [[nodiscard]] std::uint64_t kind_of(const model::vnf_instance& row) const;
   /// Nothing unless all its instances have rows, and are of the service's classes.
   [[nodiscard]] std::optional<resolved> resolve(const chain_paths::chain* chain);
+  [[nodiscard]] bool is_usable(const instance& one) const;
   [[nodiscard]] bool is_usable(const resolved& chain) const;
   [[nodiscard]] std::size_t quota_of(const instance& one) const;
   [[nodiscard]] std::optional<std::pair<model::path_id, float>> draw(instance& through, std::uint64_t kind,
@@ -114,7 +125,7 @@ private:
   void review();
 
   const std::string service_;
-  const policy::kind policy_;
+  const policy::settings policy_;
   const chain_paths& paths_;
   policy::random_source random_;
   policy::chain_cache reusable_;

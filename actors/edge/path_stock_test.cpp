@@ -153,6 +153,37 @@ TEST_CASE("flows over large classes make some paths for each instance and then n
   CHECK(w.spread() < free.spread());
 }
 
+TEST_CASE("small classes make no more paths than large ones, whatever the policy") {
+  stock_world w{{40, 40, 40, 40}, {GENERATE(policy::kind::round_robin, policy::kind::weighted)}};
+  REQUIRE(w.stock.is_needed());
+  const auto flows = w.run(20);
+  CHECK(w.paths.size() < chain_chooser::many_paths + 100);
+  CHECK(flows.size() == w.members.size());
+}
+
+TEST_CASE("a chain from stock has the weights of the one that was drawn") {
+  policy::settings rule{policy::kind::weighted};
+  rule.weights = {{"c0-0", 10}, {"c1-1", 0}};
+  const std::size_t size = GENERATE(40, 200);
+  stock_world w{{size, size, size}, rule};
+  w.pile_up(3000, static_cast<std::uint32_t>(size));
+  (void)w.run(10);
+  int heavy = 0, replaced = 0;
+  for (int second = 0; second < 30; ++second) {
+    (void)w.run(1, 0);
+    for (int flow = 0; flow < 300; ++flow) {
+      const auto [wanted, taken] = w.decide();
+      const bool is_heavy = wanted.instances()[0] == "c0-0";
+      REQUIRE((taken.instances()[0] == "c0-0") == is_heavy);
+      REQUIRE(taken.instances()[1] != "c1-1");
+      heavy += is_heavy ? 1 : 0;
+      replaced += wanted == taken ? 0 : 1;
+    }
+  }
+  CHECK(heavy > 0);
+  CHECK(replaced > 30 * 300 / 2);
+}
+
 TEST_CASE("a new instance gets its share of a service that has paths enough, also in a small class") {
   stock_world w{{200, 200, 4}};
   (void)w.run(20);

@@ -1,7 +1,7 @@
 // When the chain that was chosen can't have a path, a flow takes the nearest one that has: while the store does not
 // answer, and where a function that rewrites is crowded. That has a VLAN for each path, and flows on a path without
 // one are lost, so the paths of all services across it are counted (docs/descriptors.md, "Functions that rewrite").
-// Where a class is large, most chains are not to have one (path_stock.hpp).
+// Where there could be millions, most chains are not to have one (path_stock.hpp).
 
 #include "actors/edge/service_module.hpp"
 
@@ -28,7 +28,10 @@ const std::vector<std::string>* service_module::nearest_chain(const chain_list& 
                                                               const std::vector<std::string>& wanted,
                                                               const dataplane::packet_in& packet) const {
   const auto is_candidate = [&](const std::string& instance, std::size_t place) {
-    const auto known = digests_.find(settings_.service.chain[place]);
+    const auto& vnf_class = settings_.service.chain[place];
+    if (stock_.may_take_flows(instance) || chooser_.is_member(vnf_class, instance)) // a hand has few of a large class
+      return true;
+    const auto known = digests_.find(vnf_class);
     return known != digests_.end() &&
            std::ranges::find(known->second.candidates, instance) != known->second.candidates.end();
   };
