@@ -160,6 +160,33 @@ TEST_CASE("an edge that is cut off moves nothing, whoever is last to fall silent
   CHECK(is_moved());
 }
 
+TEST_CASE("pings that a busy switch sends all at once are not missed while they are under way") {
+  world w;
+  w.publish_service();
+  w.raise(connection);
+  w.put(store::table::instances, "nat-1", model::encode(model::vnf_instance{"nat-1", "nat", "near", rloc_of_pop(1)}));
+  w.put(store::table::digests, "firewall",
+        model::encode(model::class_digest{"firewall", {{"fw-2", "e1", rloc_of_e1, 0, 0}}}));
+  w.e1.directory->add(edge_names::path_keeper("e1"),
+                      w.simulation.own(w.simulation.system().spawn<path_keeper>(
+                          path_keeper_settings{"e1"}, *w.fast_path.counters, w.e1_client, w.e1.directory)));
+  start_prober(w, {"e1"});
+  w.pass(2s);
+  const auto path = model::keys::path(w.published(connection)->path);
+  const auto version = [&] { return w.execute(store::get_op{store::table::paths, path}).found->version; };
+  const auto before = version();
+  w.fast_path.is_busy = true;
+  w.pass(1s);
+  w.fast_path.is_busy = false;
+  w.fast_path.deaf_rlocs = {rloc_of_dc};
+  w.pass(100ms);
+  const bool is_gone = GENERATE(false, true);
+  if (!is_gone)
+    w.fast_path.deaf_rlocs.clear();
+  w.pass(1s);
+  CHECK((version() != before) == is_gone);
+}
+
 TEST_CASE("what a lease took with it is published again, also when the controller that held it is gone") {
   world w;
   w.publish_service();

@@ -155,7 +155,7 @@ std::vector<link_prober::way> link_prober::ways_to(const std::string& node, cons
 void link_prober::give_slot(way& to, std::size_t slot) const {
   const auto& seen = counters_.checks[slot];
   to.slot = static_cast<std::uint16_t>(slot);
-  to.sent = to.before = seen.sent.value();
+  to.counted = to.sent = to.before = seen.sent.value();
   to.next = static_cast<std::uint32_t>(to.before) + 1;
   to.answers = seen.answers.value();
 }
@@ -202,10 +202,15 @@ void link_prober::ping(std::vector<way>& ways) {
   }
 }
 
+void link_prober::count_pings(std::vector<way>& ways) const {
+  for (auto& way : ways) {
+    const auto& seen = counters_.checks[way.slot];
+    way.counted = std::min(seen.sent.value(), std::max(way.counted, seen.answered.value()) + 1);
+  }
+}
+
 std::uint64_t link_prober::missed(const way& way) const {
-  const auto& seen = counters_.checks[way.slot];
-  const auto sent = seen.sent.value();
-  return sent - std::min(sent, std::max(seen.answered.value(), way.before));
+  return way.counted - std::min(way.counted, std::max(counters_.checks[way.slot].answered.value(), way.before));
 }
 
 /// With one ping to spare: as the link went, a near edge may just have answered and a far one not.
@@ -256,6 +261,9 @@ void link_prober::tell_detours() {
 
 void link_prober::look() {
   delayed_send(this, settings_.period, runtime::tick_atom_v);
+  count_pings(gateways_);
+  for (auto& [node, to] : links_)
+    count_pings(to.ways);
   if (is_cut_off())
     believed_from_ = looks_ + looks_to_know();
   std::set<std::string> silent;

@@ -73,6 +73,9 @@ private:
     /// Sequence numbers: of the latest check before this link, and the next one's.
     std::uint64_t before = 0;
     std::uint32_t next = 1;
+    /// The latest that counts as sent: one more at each look at most. A switch that was behind sends many at once,
+    /// whose answers are all under way.
+    std::uint64_t counted = 0;
     /// As of the last measurement.
     std::uint64_t sent = 0, answers = 0;
     std::optional<model::link_state> measured{};
@@ -107,6 +110,7 @@ private:
   /// @return how many.
   std::size_t ping(const std::string& node);
   void ping(std::vector<way>& ways);
+  void count_pings(std::vector<way>& ways) const;
   /// Pings in a row without an answer, up to the latest.
   [[nodiscard]] std::uint64_t missed(const way& way) const;
   [[nodiscard]] bool is_cut_off() const;
