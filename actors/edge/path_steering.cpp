@@ -74,10 +74,13 @@ void path_steering::update(model::path_id id, std::optional<model::service_path>
     return;
   if (path) {
     crossings_.put(id, path->instances);
+    if (used_.contains(id))
+      stranded_.insert(id);
     paths_.insert_or_assign(id, known_path{std::move(*path), version});
   } else if (paths_.erase(id) > 0) {
     crossings_.erase(id);
     stood_in_.erase(id);
+    stranded_.erase(id);
   }
 }
 
@@ -87,6 +90,7 @@ void path_steering::update(const std::string& name, std::optional<model::vnf_ins
       mine != here_.end() && (!instance || has_left(*instance, mine->second.node, mine->second.generation)))
     here_.erase(mine);
   follow(instances_, name, std::move(instance));
+  note_stranded(name);
 }
 
 void path_steering::update(const std::string& name, std::optional<model::vnf_class> vnf_class) {
@@ -123,6 +127,18 @@ void path_steering::unreachable(std::set<std::string> edges, std::set<model::pat
     stood_in_.clear();
   unreachable_ = std::move(edges);
   used_ = std::move(used);
+  stranded_.clear();
+  if (!used_.empty())
+    for (const auto& [name, instance] : instances_)
+      if (unreachable_.contains(instance.node))
+        note_stranded(name);
+}
+
+void path_steering::note_stranded(const std::string& instance) {
+  if (const auto row = instances_.find(instance); row != instances_.end() && unreachable_.contains(row->second.node))
+    for (const auto id : crossings_.of(instance))
+      if (used_.contains(id))
+        stranded_.insert(id);
 }
 
 bool path_steering::is_here(const std::string& instance) const {
@@ -174,16 +190,14 @@ const std::string* path_steering::class_at(const model::service_path& path, std:
   return &chain[position];
 }
 
-/// Not by a look at all paths: there are tens of thousands, and an edge asks whenever an instance changes anywhere.
+/// Not by a look at all paths, nor at all through silent edges: there are tens of thousands, and an edge asks whenever
+/// an instance changes anywhere.
 std::vector<path_steering::change> path_steering::repairs() {
   auto suspects = crossings_.of(std::string{model::bypassed});
   for (const auto& [name, mine] : here_)
     if (const auto& across = crossings_.of(name); !across.empty() && is_lost(name, *across.begin()))
       suspects.insert(across.begin(), across.end());
-  if (!unreachable_.empty())
-    for (const auto& [name, instance] : instances_)
-      if (unreachable_.contains(instance.node))
-        suspects.insert(crossings_.of(name).begin(), crossings_.of(name).end());
+  suspects.insert(stranded_.begin(), stranded_.end());
   std::vector<change> out;
   for (const auto id : suspects)
     if (auto wanted = repaired(paths_.at(id)))

@@ -11,8 +11,7 @@
 // Hysteresis: only after `patient_digests` in a row, and not again until what was moved can be seen.
 //
 // A change names the version it is of: whoever changes a path first wins, the others adopt (DESIGN section 3).
-// Deterministic for a seed. Threading: none. Cost of a question: O(instances here + the paths it is about); while
-// edges do not answer, also O(all instances).
+// Deterministic for a seed. Threading: none. Cost of a question: O(instances here + the paths it is about).
 
 #include "actors/edge/path_crossings.hpp"
 #include "actors/edge/seen_hands.hpp"
@@ -65,6 +64,7 @@ public:
   // What this edge sees for itself.
   void turned(const model::vnf_instance& instance, bool healthy);
   /// Edges that do not answer, and the paths this edge has flows on: those are repaired although others monitor them.
+  /// Cost: O(all instances + the paths through those edges).
   void unreachable(std::set<std::string> edges, std::set<model::path_id> used);
 
   /// What has to change now for packets to get through.
@@ -87,6 +87,7 @@ private:
   };
 
   [[nodiscard]] bool is_lost(const std::string& instance, model::path_id on) const;
+  void note_stranded(const std::string& instance);
   [[nodiscard]] bool may_stand_in(const known_path& known) const;
   [[nodiscard]] bool is_here(const std::string& instance) const;
   /// The class at a position of a path; nullptr when it is gone past, and the path is not of its service as that is
@@ -120,6 +121,8 @@ private:
   std::map<std::string, own_instance> here_;
   std::set<std::string> unreachable_;
   std::set<model::path_id> used_;
+  /// Those of them that lead through such an edge, or have changed since that was last said.
+  std::set<model::path_id> stranded_;
   /// The versions of paths that were to be led past `unreachable_`.
   std::map<model::path_id, std::set<store::revision>> stood_in_;
   /// Paths put on an instance since its class's last digest.

@@ -189,6 +189,24 @@ TEST_CASE("when the edge that should act does not answer, those that use a path 
   CHECK(changes[0].path == model::service_path{4, "web", {"fw-1", "opt-1"}});
 }
 
+TEST_CASE("a path in use is repaired also when it comes to lead through an edge that is silent already") {
+  world w;
+  w.path(2, {"fw-1", "opt-1"});
+  auto third = world::instance("fw-3");
+  third.node = "yonder";
+  w.it.update("fw-3", std::optional{third});
+  w.path(4, {"fw-3", "opt-1"});
+  w.it.unreachable({"there"}, {2, 4});
+  REQUIRE(w.it.repairs().empty());
+  SECTION("it is changed") {
+    w.path(2, {"fw-2", "opt-1"}, 2);
+  }
+  SECTION("its instance has moved") {
+    w.it.update("fw-3", std::optional{world::instance("fw-3")});
+  }
+  CHECK(w.it.repairs().size() == 1);
+}
+
 TEST_CASE("an edge gives way to one that leads a path back again and again, until other edges fall silent") {
   world w;
   w.it.unreachable({"there"}, {2});
