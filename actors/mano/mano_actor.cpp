@@ -19,7 +19,8 @@ namespace {
 /// Monitors publish once a second, and only what changed.
 constexpr std::chrono::milliseconds quiet_report_time{2500};
 constexpr std::chrono::seconds scaling_period{1};
-/// Changes come in swarms: one look for all of them.
+/// Changes come in swarms: one look for all of them. A look takes some ms for each thousand instances, so the pause is
+/// one more of these for each, or a large cluster's MANO would do nothing else while classes are replaced.
 constexpr std::chrono::milliseconds wake_pause{10};
 /// Times the patience with one that stays dead is doubled.
 constexpr unsigned most_patience = 5;
@@ -303,7 +304,7 @@ mano::instance_view mano_actor::view_of(const known_instance& of) const {
 
 void mano_actor::wake() {
   if (!std::exchange(is_woken_, true))
-    delayed_send(this, wake_pause, runtime::wake_atom_v);
+    delayed_send(this, wake_pause * (1 + static_cast<int>(instances_.size() / 1000)), runtime::wake_atom_v);
 }
 
 void mano_actor::look() {
@@ -334,13 +335,14 @@ void mano_actor::advance_all() {
     members.steady += is_steady(known) ? 1 : 0;
   }
   for (auto& [name, known] : instances_) {
-    const bool was_changing = is_changing(known), was_steady = is_steady(known);
+    const bool was_changing = is_changing(known);
     advance(known);
     if (was_changing || !is_changing(known))
       continue;
     auto& members = by_class_.at(known.row.vnf_class);
     ++members.changing;
-    members.steady -= was_steady && members.steady > 0 ? 1 : 0; // it may have settled since it was counted
+    if (serves(known) && is_settled(known) && members.steady > 0) // it may have settled since it was counted
+      --members.steady;
   }
 }
 

@@ -29,6 +29,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <unordered_map>
 #include <vector>
 
 namespace glocal::actors {
@@ -178,7 +179,7 @@ private:
   std::set<std::string> services_;
   std::map<std::string, known_instance> instances_;
   std::map<std::string, class_members> by_class_;
-  std::map<std::string, seen_instance> seen_;
+  std::unordered_map<std::string, seen_instance> seen_;
   published_paths paths_;
   path_crossings crossings_;
   path_collector collector_;
