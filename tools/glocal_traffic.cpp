@@ -9,6 +9,7 @@
 #include "tools/trace_view.hpp"
 #include "tools/traffic_view.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <iostream>
 #include <thread>
@@ -19,9 +20,19 @@ using nlohmann::json;
 
 namespace {
 
-/// Empty when no node can say.
+/// Empty when no node can say, and the reason is printed. Whole tables take their time, and those who are asked after
+/// one that is not waited for would all read them too.
 json said_by_any(const node::cluster_state& state, const std::string& target) {
-  return ask_any(state, state.nodes, "/api/v1/" + target).body;
+  constexpr std::chrono::seconds for_a_table{15};
+  auto nodes = state.nodes;
+  auto said = ask_any(state, nodes, "/api/v1");
+  if (said.is_given()) {
+    std::rotate(nodes.begin(), std::ranges::find(nodes, said.node), nodes.end());
+    said = ask_any(state, nodes, "/api/v1/" + target, for_a_table);
+  }
+  if (!said.is_given())
+    complain("shown without " + target + "; " + said.node + ": " + said.error);
+  return std::move(said.body);
 }
 
 /// The same connection from a port that hardly any has: the edge knows the flow itself, and would not decide it again.

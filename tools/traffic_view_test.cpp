@@ -64,6 +64,15 @@ TEST_CASE("a link of a chain that is not published is estimated") {
   CHECK(traffic_summary({sample}, known)["services"][0]["latency_us"] == 400);
 }
 
+TEST_CASE("a class that is gone past adds nothing to a chain's length") {
+  const auto length_of = [](const char* chain) -> json {
+    const traffic_sample sample{"a", {{"paths", json::array()}}, {{"paths", {path("web", chain, 1, 1, 0, 0)}}}, 1};
+    return traffic_summary({sample}, context())["services"][0]["latency_us"];
+  };
+  REQUIRE(length_of("fw-1").is_number());
+  CHECK(length_of("fw-1 > (bypassed)") == length_of("fw-1"));
+}
+
 TEST_CASE("each edge's rates are over the time between its own answers, also when it has started again") {
   const auto having = [](int packets) { return json{{"paths", {path("web", "fw-1", 1, 1, packets, 0)}}}; };
   const std::vector<traffic_sample> samples{

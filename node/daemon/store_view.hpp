@@ -7,6 +7,7 @@
 #include <caf/allowed_unsafe_message_type.hpp>
 #include <caf/typed_response_promise.hpp>
 
+#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -37,7 +38,9 @@ public:
 
 private:
   using reply_promise = caf::typed_response_promise<scanned_table>;
-  void next_page(store::table table, std::string continuation, scanned_table so_far, reply_promise promise);
+  /// @param so_far is shared, as callbacks are copied.
+  void next_page(store::table table, std::string continuation, const std::shared_ptr<scanned_table>& so_far,
+                 const reply_promise& promise);
 
   actors::actor_store store_;
 };
