@@ -1,11 +1,11 @@
 # Whole edges, switches and actors, with their store and MANO in virtual time, and mishaps drawn by a seed.
-glocal_test(edges_test SECONDS 15
+glocal_test(edges_test SECONDS 40
   SOURCES drawn_cluster.cpp edges_test.cpp mishaps.cpp network_changes_test.cpp simulated_cluster.cpp story.cpp traffic.cpp
   LINKS glocal_edge_node glocal_actors_mano glocal_actors_store glocal_switch glocal_wire_testing)
-if(GLOCAL_SANITIZE) # a seed takes ten times as long
-  target_compile_definitions(edges_test PRIVATE GLOCAL_SEEDS=2)
+if(GLOCAL_SANITIZE) # a seed takes ten times as long; a large story runs only when it is named
+  target_compile_definitions(edges_test PRIVATE GLOCAL_SEEDS=2 GLOCAL_LARGE_TAG="[.]")
 else()
-  target_compile_definitions(edges_test PRIVATE GLOCAL_SEEDS=8)
+  target_compile_definitions(edges_test PRIVATE GLOCAL_SEEDS=8 GLOCAL_LARGE_TAG="")
 endif()
 
 if(NOT GLOCAL_SANITIZE)

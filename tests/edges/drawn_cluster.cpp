@@ -28,21 +28,35 @@ std::string_view sometimes(sim::dice& dice, double chance, std::string_view text
   return dice.chance(chance) ? text : std::string_view{};
 }
 
-std::string flow_text(sim::dice& dice, bool& has_entries_for_all) {
+std::string flow_text(sim::dice& dice, size of, bool& has_entries_for_all) {
   std::string out = "flow: {idle_timeout: 10s, established_timeout: 100s, closed_linger: 2s, ";
   out += sometimes(dice, 0.05, "hard_timeout: 7s, ");
   has_entries_for_all = !dice.chance(0.15);
   out += has_entries_for_all ? "" : "exact_match: services, ";
+  if (of == size::large)
+    return out + "capacity: 16384, paths: 16384, neighbours: 2048}\n";
   return out + fmt::format("capacity: {}, paths: 4096, neighbours: 2048}}\n", dice.chance(0.1) ? 32 : enough_flows);
 }
 
-std::string classes_text(sim::dice& dice, int tenant) {
-  const auto common = fmt::format("setup: ['true'], tenants: [{}]", tenant);
+std::string classes_text(sim::dice& dice, size of, int tenant) {
+  const auto common = fmt::format("setup: ['true'], tenants: [{}]{}", tenant,
+                                  of == size::large ? ", health: {period: 400ms, failures: 3}" : "");
   const auto* const transfer = ", transfer: {export: export, import: import}";
   auto out = fmt::format("vnf_classes:\n  - {{name: fw, {}{}}}\n", common, sometimes(dice, 0.7, transfer));
   out += fmt::format("  - {{name: nat, {}{}, rewrites: true}}\n", common, transfer);
   out += fmt::format("  - {{name: opt, {}, stateful: false{}", common, sometimes(dice, 0.3, ", when_down: pass"));
-  return out + fmt::format("{}}}\n", sometimes(dice, 0.3, ", capacity: 4, scale: {min: 2, max: 5}"));
+  const auto* const scale =
+      of == size::small ? ", capacity: 4, scale: {min: 2, max: 5}" : ", capacity: 4, scale: {min: 62, max: 68}";
+  return out + fmt::format("{}}}\n", sometimes(dice, 0.3, scale));
+}
+
+/// A class of 65 fits one hand while an instance is out.
+std::string instances_text(sim::dice& dice, size of) {
+  std::string out = "instances:\n";
+  for (const auto& [vnf_class, few] : {std::pair{"fw", 3}, {"nat", 2}, {"opt", 2}})
+    for (int i = 1, count = of == size::small ? few : any<int>(dice, {few, 64, 65, 65, 80, 130}); i <= count; ++i)
+      out += fmt::format("  - {{name: {0}-{1}, class: {0}, node: {2}}}\n", vnf_class, i, any(dice, all_edges));
+  return out;
 }
 
 std::string nodes_text(sim::dice& dice, family eids, int tenant) {
@@ -73,13 +87,17 @@ std::string nodes_text(sim::dice& dice, family eids, int tenant) {
   return out;
 }
 
-std::string service_text(sim::dice& dice, std::string_view protocol, family eids, int tenant, bool may_pass) {
+std::string service_text(sim::dice& dice, size of, std::string_view protocol, family eids, int tenant, bool may_pass) {
   auto chain = draw_chain(dice);
+  while (of == size::large && chain.size() == 1)
+    chain = draw_chain(dice);
   if (chain.size() > 1 && dice.chance(0.3)) {
     auto& branch = chain[dice.below(chain.size())];
     branch = fmt::format("{{when: [{{source: {}}}], classes: {}}}", eids.sized(subscribers, 1, 0), branch);
   }
   auto policy = any<std::string>(dice, {"least-loaded", "round-robin", "consistent", "locality", "lowest-latency"});
+  if (of == size::large && dice.chance(0.15))
+    policy = "weighted";
   policy += sometimes(dice, 0.2, ", reuse: {by: source}");
   return fmt::format("  - {{name: {0}, tenant: {1}, match: [{{protocol: {0}, destination_ports: 80}}], chain: [{2}], "
                      "policy: {{name: {3}}}{4}}}\n",
@@ -89,22 +107,19 @@ std::string service_text(sim::dice& dice, std::string_view protocol, family eids
 
 } // namespace
 
-node::cluster_config draw_cluster(sim::dice& dice) {
+node::cluster_config draw_cluster(sim::dice& dice, size of) {
   const family eids{dice.chance(0.7)};
   const auto tenant = dice.chance(0.3) ? 7 : 0;
   std::string text = "cluster: drawn\nmanagement: 10.255.0.0/24\nunderlay: {mtu: 1700, routers: [core]}\n";
   text += fmt::format("store: {{lease_ttl: 5s{}}}\n", sometimes(dice, 0.15, ", cache: off"));
   bool has_entries_for_all = true; // else no replies come to what has passed (docs/cluster-file.md, "replies")
-  text += flow_text(dice, has_entries_for_all);
-  text += classes_text(dice, tenant);
+  text += flow_text(dice, of, has_entries_for_all);
+  text += classes_text(dice, of, tenant);
   text += nodes_text(dice, eids, tenant);
-  text += "instances:\n";
-  for (const std::string_view instance : {"fw-1", "fw-2", "fw-3", "nat-1", "nat-2", "opt-1", "opt-2"})
-    text += fmt::format("  - {{name: {}, class: {}, node: {}}}\n", instance, instance.substr(0, instance.find('-')),
-                        any(dice, all_edges));
+  text += instances_text(dice, of);
   text += "services:\n";
   for (const auto* protocol : {"tcp", "udp"})
-    text += service_text(dice, protocol, eids, tenant, has_entries_for_all);
+    text += service_text(dice, of, protocol, eids, tenant, has_entries_for_all);
   spdlog::debug("\n{}", text);
   auto config = node::load_cluster(text, "drawn.yaml");
   if (!config)
@@ -112,10 +127,10 @@ node::cluster_config draw_cluster(sim::dice& dice) {
   return std::move(*config);
 }
 
-simulated_cluster::tuning draw_tuning(sim::dice& dice) {
+simulated_cluster::tuning draw_tuning(sim::dice& dice, size of) {
   simulated_cluster::tuning out;
-  if (dice.chance(0.3))
-    out.rings = {.commands = 8, .events = 8};
+  if (dice.chance(0.3)) // all hosts send at the same instant: of crowds, the same eight would get through each time
+    out.rings = {.commands = 8, .events = of == size::small ? 8u : 128u};
   if (dice.chance(0.3))
     out.paths = {.paths_kept = 0, .pause = std::chrono::seconds{30}};
   return out;

@@ -3,7 +3,6 @@
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
 #include "base/log.hpp"
-#include "tests/edges/drawn_cluster.hpp"
 #include "tests/edges/story.hpp"
 
 #include <catch2/catch.hpp>
@@ -151,6 +150,18 @@ void check_instances(simulated_cluster& cluster) {
   REQUIRE(offered == serving);
 }
 
+/// Those of a class with another set-up, a few at a time, from when the last flow has ended.
+void await_replacements(story& it) {
+  constexpr auto time_for_one = 10s;
+  auto rows = rows_of<model::vnf_instance>(it.cluster, store::table::instances);
+  for (auto left = rows.size(); left > 0; --left) {
+    it.pass(time_for_one);
+    if (const auto before = std::exchange(rows, rows_of<model::vnf_instance>(it.cluster, store::table::instances));
+        before == rows)
+      return;
+  }
+}
+
 /// One instance at a time, from when the last flow has ended: none that was made for the load is left.
 void check_scales_in(story& it) {
   for (const auto& vnf_class : it.cluster.config.vnf_classes) {
@@ -198,14 +209,15 @@ void check_actors(simulated_cluster& cluster) {
   }
 }
 
-} // namespace
-
-TEST_CASE("whatever befalls the edges, flows keep to their chains, go on afterwards, and leave nothing behind") {
+/// The one that is given, whose story is then told, or each from 1 to `count`.
+std::uint64_t next_seed(std::uint64_t count) {
   const auto* given = std::getenv("GLOCAL_SEED");
-  const auto seed = given != nullptr ? std::strtoull(given, nullptr, 10) : GENERATE(range(1ULL, GLOCAL_SEEDS + 1ULL));
-  INFO("replay: GLOCAL_SEED=" << seed << " edges_test 'whatever*'");
   spdlog::set_level(given != nullptr ? spdlog::level::debug : spdlog::level::off);
-  story it{seed};
+  return given != nullptr ? std::strtoull(given, nullptr, 10) : GENERATE_COPY(range<std::uint64_t>(1, count + 1));
+}
+
+void check_story(std::uint64_t seed, size of) {
+  story it{seed, of};
   for (int i = 0; i < 50; ++i)
     it.step();
   it.mend();
@@ -232,7 +244,23 @@ TEST_CASE("whatever befalls the edges, flows keep to their chains, go on afterwa
   REQUIRE_THAT(it.users.wrongs, Catch::Equals(std::vector<std::string>{}));
   check_nothing_is_left(it.cluster);
   check_scales_in(it);
+  if (of == size::large)
+    await_replacements(it);
   check_instances(it.cluster);
   check_places(it.cluster);
   check_actors(it.cluster);
+}
+
+} // namespace
+
+TEST_CASE("whatever befalls the edges, flows keep to their chains, go on afterwards, and leave nothing behind") {
+  const auto seed = next_seed(GLOCAL_SEEDS);
+  INFO("replay: GLOCAL_SEED=" << seed << " edges_test 'whatever*'");
+  check_story(seed, size::small);
+}
+
+TEST_CASE("large classes and crowds of flows change nothing of that", GLOCAL_LARGE_TAG) {
+  const auto seed = next_seed(1);
+  INFO("replay: GLOCAL_SEED=" << seed << " edges_test 'large*'");
+  check_story(seed, size::large);
 }

@@ -4,7 +4,6 @@
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
 #include "actors/store/names.hpp"
-#include "tests/edges/drawn_cluster.hpp"
 #include "tests/edges/story.hpp"
 
 #include <caf/send.hpp>

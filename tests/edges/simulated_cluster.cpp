@@ -420,9 +420,12 @@ void simulated_cluster::arrive(frame_on_wire one) {
 void simulated_cluster::carry_in_underlay(const machine& from, const ip_address& destination, const bytes& frame) {
   for (auto& [name, to] : machines)
     if (to.edge && !to.unplugged.contains(destination))
-      for (const auto& [id, port] : to.edge->ports())
+      for (const auto& [id, port] : to.edge->ports()) {
+        if (port.is_arm()) // they are behind all others, and may be hundreds
+          break;
         if (port.kind == port_kind::underlay && port.addresses.front().address == destination)
           wires_.push_back({&to, port.name, frame, now() + (from.delay ? from.delay() : 0ms)});
+      }
 }
 
 /// What its switch has just sent.

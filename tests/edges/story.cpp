@@ -2,7 +2,6 @@
 
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
-#include "tests/edges/drawn_cluster.hpp"
 
 namespace glocal::edges {
 
@@ -15,7 +14,8 @@ constexpr milliseconds between_questions = 250ms;
 
 } // namespace
 
-story::story(std::uint64_t seed) : dice_{seed}, cluster{draw_cluster(dice_), draw_tuning(dice_), seed, users} {
+story::story(std::uint64_t seed, size of)
+    : dice_{seed}, size_{of}, cluster{draw_cluster(dice_, of), draw_tuning(dice_, of), seed, users} {
   users.cluster = &cluster;
   cluster.wait = [this](milliseconds span) { pass(span); };
   users.is_lost = [this](const std::string& instance) {
@@ -54,6 +54,8 @@ void story::lay_network() {
 void story::step() {
   for (auto count = dice_.below(3); count > 0; --count)
     change_traffic();
+  if (size_ == size::large)
+    begin_crowd();
   if (dice_.chance(0.2))
     mend();
   else if (!mishaps_.empty() && dice_.chance(0.8))
@@ -117,7 +119,7 @@ void story::change_traffic() {
   if (users.connections.empty() || dice_.chance(0.5))
     return begin_connection();
   auto& it = users.connections[dice_.below(users.connections.size())];
-  if (it.is == connection::phase::over) {
+  if (it.is == connection::phase::over && !it.is_brief) {
     tell("{} begins again", to_string(it.tuple));
     it = {.client = it.client,
           .server = it.server,
@@ -138,9 +140,18 @@ void story::change_traffic() {
   }
 }
 
+void story::begin_crowd() {
+  for (int i = 0; i < 200; ++i) {
+    begin_connection();
+    users.connections.back().is_brief = dice_.chance(0.98);
+  }
+}
+
 /// Connections may get other instances only for the reasons that the documents name.
 void story::excuse() {
   for (auto& it : users.connections) {
+    if (it.is_brief && it.is == connection::phase::over)
+      continue;
     const auto& flow = cluster.config.flow;
     const auto timeout = it.tuple.protocol == ip_protocol::tcp ? flow.established_timeout : flow.idle_timeout;
     const bool fails_open = users.services.at(it.service).front().on_store_loss == model::fallback::pass;

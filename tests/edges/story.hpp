@@ -4,6 +4,7 @@
 // al., ISSTA 2012). All that happens is logged at level debug.
 
 #include "base/log.hpp"
+#include "tests/edges/drawn_cluster.hpp"
 #include "tests/edges/traffic.hpp"
 #include "tests/sim/dice.hpp"
 
@@ -11,7 +12,7 @@ namespace glocal::edges {
 
 class story {
 public:
-  explicit story(std::uint64_t seed);
+  story(std::uint64_t seed, size of);
 
   /// Connections begin, fall silent and close; something breaks, or all is mended; time passes.
   void step();
@@ -32,6 +33,7 @@ private:
     spdlog::debug("{} ms: {}", cluster.now().count(), fmt::format(what, std::forward<Values>(values)...));
   }
   void change_traffic();
+  void begin_crowd();
   /// Messages between nodes take `distance_`, and none is lost.
   void lay_network();
   void excuse();
@@ -80,6 +82,7 @@ private:
   void remove_service();
 
   sim::dice dice_;
+  const size size_;
   /// One way, between any two nodes. It is no mishap, and excuses nothing.
   std::chrono::milliseconds distance_{0};
   std::vector<void (story::*)()> mishaps_;

@@ -28,6 +28,8 @@ std::optional<std::size_t> number_of(const bytes& frame, const dataplane::parsed
 void traffic::talk() {
   for (std::size_t i = 0; i < connections.size(); ++i) {
     auto& it = connections[i];
+    if (it.is == phase::open && it.is_brief)
+      it.is = phase::closing;
     if (it.is == phase::closing && it.tuple.protocol != ip_protocol::tcp)
       it.is = phase::over;
     if (it.is == phase::opening)
@@ -83,7 +85,7 @@ bytes traffic::frame_of(std::size_t number, const std::string& client_address, s
   return out.payload(std::string{payload_mark} + std::to_string(number)).build();
 }
 
-/// A function that rewrites is a NAT, and has an address of its own by the last letter of its name.
+/// A function that rewrites is a NAT, and has an address of its own by the number in its name.
 bytes traffic::cross(const lasting_functions::function& function, bytes frame) {
   if (stuck.contains(function.instance.name))
     return {};
@@ -97,8 +99,9 @@ bytes traffic::cross(const lasting_functions::function& function, bytes frame) {
                           function.vnf_class.when_down == model::fallback::pass});
   if (!function.vnf_class.rewrites)
     return frame;
+  const auto& name = function.instance.name;
   const auto outside =
-      (parsed.tuple.source.is_v4() ? "198.51.100." : "2001:db8:198::") + std::to_string(function.instance.name.back());
+      (parsed.tuple.source.is_v4() ? "198.51.100." : "2001:db8:198::") + name.substr(name.rfind('-') + 1);
   if (what.is_of_client)
     return frame_of(*number, outside, parsed.vlan);
   return to_string(parsed.tuple.destination) == outside

@@ -22,6 +22,8 @@ struct connection {
   std::string service;
   phase is = phase::opening;
   std::chrono::milliseconds silent_until{0};
+  /// It closes as soon as it is open, and never begins again.
+  bool is_brief = false;
   /// Who asks, and who only answers.
   bool server_asks = false;
   /// When one of its hosts has roamed, until it is answered there and the store has had time to hear of it.
