@@ -42,6 +42,9 @@ void tell_state(story& it) {
     spdlog::debug("paths: {:06x} {}", row.id, fmt::join(row.instances, " "));
   for (const auto& row : rows_of<model::flow_record>(cluster, store::table::flows))
     spdlog::debug("flows: {} of {} on {:06x}", to_string(row.forward), row.initiator, row.path);
+  for (const auto& record : cluster.simulation.observatory().snapshot())
+    if (!record.last_error.empty())
+      spdlog::debug("last error of {}: {}", record.name, record.last_error);
   std::map<std::string, std::uint64_t> drops;
   for (const bool is_after : {false, true}) {
     it.pass(is_after ? 1s : 0s);
