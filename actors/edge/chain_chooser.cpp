@@ -253,4 +253,8 @@ model::path_id next_path_id(model::path_id id) noexcept {
   return id == 0xfffffe ? 2 : id + 2;
 }
 
+bool is_made_for(model::path_id id, const std::string& service, const std::vector<std::string>& instances) {
+  return ((id - first_path_id(service, instances)) & 0xffffff) < 2 * 64;
+}
+
 } // namespace glocal::actors

@@ -149,5 +149,8 @@ private:
 [[nodiscard]] model::path_id first_path_id(const std::string& service, const std::vector<std::string>& instances);
 /// The id to try after `id` turned out to hold another chain.
 [[nodiscard]] model::path_id next_path_id(model::path_id id) noexcept;
+/// Whether the path was made for these instances, and not steered to them: its id is among their first 64.
+[[nodiscard]] bool is_made_for(model::path_id id, const std::string& service,
+                               const std::vector<std::string>& instances);
 
 } // namespace glocal::actors

@@ -170,8 +170,8 @@ TEST_CASE("while no instance of a class is healthy its rule speaks, for flows th
 
 TEST_CASE("a function that rewrites has room for the paths in use, however many there have been") {
   living_world w{model::fallback::drop, true};
-  const auto programmed = [&](model::path_id id) {
-    w.put(store::table::paths, model::keys::path(id), model::encode(model::service_path{id, "web", {"fw-1"}}));
+  const auto programmed = [&](model::path_id id, const std::string& instance = "fw-1") {
+    w.put(store::table::paths, model::keys::path(id), model::encode(model::service_path{id, "web", {instance}}));
     dataplane::packet_in miss;
     miss.reason = dataplane::packet_in_reason::path_miss;
     miss.spi = id;
@@ -188,6 +188,12 @@ TEST_CASE("a function that rewrites has room for the paths in use, however many 
   for (auto& path : w.fast_path.counters->paths)
     path.flows_here.set(1);
   CHECK_FALSE(programmed(0x1000));
+
+  // One that is steered here and finds none no longer leads to where it was.
+  w.put(store::table::instances, "afar", model::encode(model::vnf_instance{"afar", "firewall", "dc", rloc_of_dc}));
+  REQUIRE(programmed(0x2000, "afar"));
+  w.put(store::table::paths, model::keys::path(0x2000), model::encode(model::service_path{0x2000, "web", {"fw-1"}}));
+  CHECK(w.fast_path.all<dataplane::remove_path>().back().id == 0x2000);
 }
 
 TEST_CASE("what the edge sends to see whether a function works is no load of its") {

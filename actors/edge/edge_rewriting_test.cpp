@@ -109,6 +109,22 @@ TEST_CASE("of the many paths that a chain has been left at a function that rewri
   CHECK(w.begin_flows(100) == std::map<model::path_id, int>{{2, 100}});
 }
 
+TEST_CASE("where repairs have left more paths than there are VLANs, new flows keep to those that were there before") {
+  world_with_nat w{10};
+  const auto before = w.begin_flows(1000);
+  model::path_id id = 0;
+  for (int firewall = 1; firewall <= 10; ++firewall)
+    for (int cache = 1; cache <= 5; ++cache) {
+      id += 2;
+      const model::service_path led_here{
+          id, "web", {"firewall-" + std::to_string(firewall), "nat-1", "cache-" + std::to_string(cache)}};
+      w.put(store::table::paths, model::keys::path(id), model::encode(led_here));
+    }
+  const auto after = w.begin_flows(1000);
+  CHECK(after.size() >= path_crossings::many);
+  CHECK(std::ranges::all_of(after, [&](const auto& each) { return before.contains(each.first); }));
+}
+
 TEST_CASE("the switch knows whether a path's function at another edge rewrites, also when its class changes") {
   world w;
   w.publish_service();

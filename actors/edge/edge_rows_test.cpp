@@ -281,6 +281,30 @@ TEST_CASE("a flow that meets the row of an earlier one has its own when that was
   CHECK(w.published(second) == earlier);
 }
 
+TEST_CASE("a flow that is decided twice keeps its first path, though that row is erased before the second is written") {
+  world w;
+  w.web.policy = policy::kind::round_robin;
+  w.publish_service();
+  w.raise(first); // fw-1 has a path, and that of fw-2 takes a round trip
+  w.put(store::table::instances, "fw-2", model::encode(model::vnf_instance{"fw-2", "firewall", "dc", rloc_of_dc}));
+  w.put(store::table::digests, "firewall",
+        model::encode(model::class_digest{"firewall", {{"fw-1", "dc", rloc_of_dc}, {"fw-2", "dc", rloc_of_dc}}}));
+  w.fast_path.orders.clear();
+  w.e1_client = w.make_client(w.s1);
+  w.simulation.network().set_faults([](const runtime::frame_event& frame) {
+    return runtime::frame_verdict{.delay = frame.from != frame.to ? 100ms : 0ms};
+  });
+  const auto key = model::keys::flow(0, w.raise(second).tuple);
+  w.raise(second);
+  w.pass(220ms);
+  REQUIRE(w.execute(store::erase_op{store::table::flows, key}).ok());
+  w.pass(1s);
+  const auto installs = w.fast_path.all<dataplane::install_flow>();
+  REQUIRE(installs.size() == 2);
+  CHECK(installs[1].path == installs[0].path);
+  CHECK(w.published(second).value().path == installs[0].path);
+}
+
 TEST_CASE("a provisional service that had no path while it was cut off has flows again when the store is back") {
   world w;
   w.web.affinity = model::affinity::provisional;

@@ -421,6 +421,8 @@ void service_module::adopt(const proposed_flow& flow, const store::op_result& re
     if (is_news)
       answers.paths.push_back({flow.path, settings_.service.name, flow.chain});
   };
+  if (keeps_its_path(flow, result, answers))
+    return;
   if (result.code == store::op_code::ok && result.found) {
     ++tally_.decided;
     tell_path(flow.taken != nullptr ? chain_paths::is_news(*flow.taken) : paths_.is_news(flow.path));

@@ -134,6 +134,7 @@ private:
   void answer_published(std::vector<proposed_flow>& flows, std::span<const std::uint32_t> places,
                         const store::batch_reply& results, std::chrono::nanoseconds took);
   [[nodiscard]] model::flow_record record_of(const remembered_flow& flow) const;
+  [[nodiscard]] bool keeps_its_path(const proposed_flow& flow, const store::op_result& result, program_flows& answers);
   void adopt(const proposed_flow& flow, const store::op_result& result, program_flows& answers);
   [[nodiscard]] caf::result<foretold_decision> foretell(const foretell_decision& question);
   /// The service's fallback for a flow that can't be decided.
@@ -163,6 +164,7 @@ private:
                     bool is_real);
   void follow_rewriting(const model::vnf_class& vnf_class);
   [[nodiscard]] std::size_t crowding_of(const std::vector<std::string>& chain) const;
+  [[nodiscard]] std::vector<model::path_id> paths_with_tags(const std::vector<std::string>& beside) const;
   [[nodiscard]] std::optional<chain_paths::choice> take_path(const shared_chain& chain);
   void fit_to_tags(shared_chain& chain, const dataplane::packet_in& packet, chain_chooser::explanation& why) const;
 

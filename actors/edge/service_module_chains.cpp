@@ -122,9 +122,29 @@ std::size_t service_module::crowding_of(const std::vector<std::string>& chain) c
   return most;
 }
 
+/// Where repairs have left more paths at one of the chain's instances than it has VLANs: those of the service that were
+/// made for it, and had theirs first. Else none.
+std::vector<model::path_id> service_module::paths_with_tags(const std::vector<std::string>& beside) const {
+  std::vector<model::path_id> out;
+  for (const auto place : rewriting_)
+    if (const auto& across = crossings_.of(beside[place]);
+        model::is_instance(beside[place]) && across.size() > dataplane::max_path_vlan)
+      for (const auto id : across)
+        if (const auto* chain = paths_.chain_of(id);
+            chain != nullptr && chain->size() == beside.size() && is_made_for(id, settings_.service.name, *chain))
+          out.push_back(id);
+  return out;
+}
+
 /// A flow joins one of the chain's paths, if it has any. Those that failed instances have left to a crowded one dry up.
 std::optional<chain_paths::choice> service_module::take_path(const shared_chain& chain) {
   const auto crowding = rewriting_.empty() ? 0 : crowding_of(chain);
+  if (crowding > dataplane::max_path_vlan)
+    for (const auto id : paths_with_tags(chain))
+      if (*paths_.chain_of(id) == chain.instances()) {
+        paths_.join(id);
+        return chain_paths::choice{id};
+      }
   const auto path = crowding > path_crossings::many ? paths_.take_first(chain) : paths_.take(chain);
   if (path && path->wants_another && crowding < path_crossings::few)
     split(chain);
@@ -135,7 +155,20 @@ std::optional<chain_paths::choice> service_module::take_path(const shared_chain&
 /// place.
 void service_module::fit_to_tags(shared_chain& chain, const dataplane::packet_in& packet,
                                  chain_chooser::explanation& why) const {
-  if (rewriting_.empty() || paths_.contains(chain) || awaiting_path_.contains(chain))
+  if (rewriting_.empty())
+    return;
+  const auto takes_nearest = [&](const chain_list& among) {
+    const auto* nearest = nearest_chain(among, chain, packet);
+    if (nearest != nullptr && *nearest != chain.instances()) {
+      chain = *nearest;
+      why.reason += "; then the nearest chain with a path, as a function that rewrites has no VLAN to spare";
+    }
+    return nearest != nullptr;
+  };
+  chain_list tagged;
+  for (const auto id : paths_with_tags(chain))
+    tagged.push_back(paths_.chain_of(id));
+  if ((!tagged.empty() && takes_nearest(tagged)) || paths_.contains(chain) || awaiting_path_.contains(chain))
     return;
   const auto crowding = crowding_of(chain);
   if (crowding < path_crossings::many)
@@ -147,10 +180,7 @@ void service_module::fit_to_tags(shared_chain& chain, const dataplane::packet_in
   for (std::size_t i = 0; i < wanted.size() && crowding < path_crossings::most; ++i)
     if (std::ranges::none_of(there, [&](const auto* other) { return (*other)[i] == wanted[i]; }))
       return;
-  if (const auto* nearest = nearest_chain(there, wanted, packet)) {
-    chain = *nearest;
-    why.reason += "; then the nearest chain with a path, as a function that rewrites has no VLAN to spare";
-  }
+  takes_nearest(there);
 }
 
 } // namespace glocal::actors

@@ -259,6 +259,26 @@ void service_module::settle(const connection_key& of, const expected<store::op_r
     publish_waiting();
 }
 
+/// A flow whose first packets wait long is raised and decided several times. While it is on the path of one decision,
+/// that row may be erased for an attempt that was refused, and another decision be written. True if so: the row is put
+/// right.
+bool service_module::keeps_its_path(const proposed_flow& flow, const store::op_result& result, program_flows& answers) {
+  auto* known = flows_.find({flow.packet.tenant, flow.packet.tuple}, flow.hash);
+  if (known == nullptr || known->version == 0 || !result.found)
+    return false;
+  const auto row = result.ok() ? model::flow_record{settings_.service.name, settings_.edge, flow.path, {}, 0}
+                               : model::decode<model::flow_record>(result.found->value);
+  if (!row || row->initiator != settings_.edge || row->service != settings_.service.name || row->path == known->path)
+    return false;
+  ++tally_.cached;
+  paths_.leave(flow.path);
+  chooser_.forget(flow.chain);
+  answers.installs.push_back(installation(known->of, known->path, true, flow.packet.hold));
+  known->awaits_publication = true;
+  publish_remembered(*known, result.found->version);
+  return true;
+}
+
 /// The decision that the row has stays. If the row is a former process's, it would go with that one's lease.
 void service_module::keep_to(const connection_key& of, const model::flow_record& winner, const store::op_result& met) {
   if (winner.initiator != settings_.edge || winner.path != flows_.find(of)->path)

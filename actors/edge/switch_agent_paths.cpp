@@ -283,8 +283,11 @@ void switch_agent::unprogram(model::path_id id, const counters& counted, bool un
 
 bool switch_agent::program(const model::service_path& path) {
   for (const auto& name : path.instances)
-    if (const auto arms = local_.find(name); arms != local_.end() && !give_tag(path.id, name, arms->second))
+    if (const auto arms = local_.find(name); arms != local_.end() && !give_tag(path.id, name, arms->second)) {
+      if (programmed_.contains(path.id)) // it leads to an edge that sends it back
+        unprogram(path.id, southbound_.statistics());
       return false;
+    }
   auto compiled = compile_path(path, instances_, local_, settings_.node, rewriting_);
   if (!compiled)
     return false;

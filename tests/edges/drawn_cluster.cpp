@@ -50,10 +50,11 @@ std::string classes_text(sim::dice& dice, size of, int tenant) {
   return out + fmt::format("{}}}\n", sometimes(dice, 0.3, scale));
 }
 
-/// A class of 65 fits one hand while an instance is out.
+/// A class of 65 fits one hand while an instance is out. Two NATs beside large classes would not have VLANs for the
+/// flows of both (docs/descriptors.md, "Functions that rewrite").
 std::string instances_text(sim::dice& dice, size of) {
   std::string out = "instances:\n";
-  for (const auto& [vnf_class, few] : {std::pair{"fw", 3}, {"nat", 2}, {"opt", 2}})
+  for (const auto& [vnf_class, few] : {std::pair{"fw", 3}, {"nat", of == size::small ? 2 : 64}, {"opt", 2}})
     for (int i = 1, count = of == size::small ? few : any<int>(dice, {few, 64, 65, 65, 80, 130}); i <= count; ++i)
       out += fmt::format("  - {{name: {0}-{1}, class: {0}, node: {2}}}\n", vnf_class, i, any(dice, all_edges));
   return out;
@@ -129,8 +130,9 @@ node::cluster_config draw_cluster(sim::dice& dice, size of) {
 
 simulated_cluster::tuning draw_tuning(sim::dice& dice, size of) {
   simulated_cluster::tuning out;
-  if (dice.chance(0.3)) // all hosts send at the same instant: of crowds, the same eight would get through each time
-    out.rings = {.commands = 8, .events = of == size::small ? 8u : 128u};
+  // All hosts send at the same instant, and a full ring is looked at every 10 ms: eight places would starve a crowd.
+  if (dice.chance(0.3))
+    out.rings = {.commands = of == size::small ? 8u : 32u, .events = of == size::small ? 8u : 128u};
   if (dice.chance(0.3))
     out.paths = {.paths_kept = 0, .pause = std::chrono::seconds{30}};
   return out;
