@@ -190,11 +190,11 @@ shared_chain chain_chooser::among_all(const shared_chain& of_hands, std::uint64_
     const auto known = whole_.find(classes_[place]);
     if (known == whole_.end() || known->second->reached.empty() || out[place] == model::not_crossed)
       continue;
-    const auto& [all, reached, table] = *known->second;
-    out[place] = reached[table.find(hash)];
+    const auto& reached = known->second->reached;
+    out[place] = reached[known->second->table.find(hash)];
     if (why == nullptr)
       continue;
-    why->classes[place] = {{.instance = out[place], .node = all.at(out[place]), .drawn = true, .chosen = true}};
+    why->classes[place].clear(); // the hand had no say
     why->reason += ", among all " + std::to_string(reached.size()) + " of " + classes_[place];
   }
   return out;

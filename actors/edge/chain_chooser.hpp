@@ -80,7 +80,7 @@ public:
     std::string reason;
     double cost = 0;
     bool reused = false;
-    /// None of a class that the flow does not cross.
+    /// None of a class that the flow does not cross, nor where `consistent` chose among all members.
     std::vector<std::vector<weighed_candidate>> classes;
   };
 
