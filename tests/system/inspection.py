@@ -120,7 +120,7 @@ def check_trace(report):
     report.check(times == sorted(times) and {one["actor_kind"] for one in seen["messages"]} == {"store client"} and
                  len({one["node"] for one in seen["messages"]}) > 1, "it has several nodes' messages in the order of time",
                  f"{sorted({one['node'] for one in seen['messages']})}")
-    timed = glocal("actors", "trace", "store/client", "--for", "300ms")
+    timed = glocal("actors", "trace", "store/client", "--for", "300ms", "--count", "10000")  # a busy one says 100 sooner
     shown = len(timed.stdout.splitlines()[1:])  # a cluster at rest may say nothing for so long
     report.check(f"limit reached: 0.3 s, with {shown} messages" in timed.stderr, "another ends by time and counts what it has shown",
                  timed.stderr.strip().splitlines()[-1])
