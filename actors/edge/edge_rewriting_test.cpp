@@ -136,3 +136,21 @@ TEST_CASE("the switch knows whether a path's function at another edge rewrites, 
   w.pass(1s);
   CHECK(w.fast_path.all<dataplane::set_path>().back().path.rewrites_elsewhere);
 }
+
+TEST_CASE("a path is its tenant's from the first flow on, which is there before the watch has told of the path") {
+  world w;
+  w.web.tenant = 7;
+  w.publish_service();
+  // As if the agent's watch were behind.
+  std::vector<model::service_path> told;
+  w.e1.directory->add(edge_names::switch_agent("e1"), w.simulation.own(w.simulation.system().spawn([&told] {
+    return caf::behavior{[&told](const program_flows& answers) { told = answers.paths; }};
+  })));
+  dataplane::packet_in packet;
+  packet.tenant = 7;
+  packet.tuple = *parse_five_tuple(connection);
+  caf::anon_send(w.e1.directory->find(edge_names::service_module("e1", "web")), packet_in_batch{{packet}});
+  w.pass(100ms);
+  REQUIRE(told.size() == 1);
+  CHECK(told[0].tenant == 7);
+}

@@ -260,8 +260,7 @@ void service_module::make_path(const std::vector<std::string>& chain, model::pat
   // There may be any number: a path that was steered to other instances keeps its id.
   while (paths_.contains(id))
     id = next_path_id(id);
-  const model::service_path path{id, settings_.service.name, chain, settings_.service.tenant};
-  store_.put_if_absent(store::table::paths, model::keys::path(id), model::encode(path), 0,
+  store_.put_if_absent(store::table::paths, model::keys::path(id), model::encode(own_path(id, chain)), 0,
                        [this, chain, id, attempts_left](expected<store::op_result, store::store_error> result) {
                          if (!result) {
                            note_error("path " + model::keys::path(id) + ": " +
@@ -289,8 +288,7 @@ bool service_module::is_chain(const store::op_result& found, const std::vector<s
 /// The path was taken for unused while a flow was on its way to it. Other edges resolve it in the store, so the store
 /// is asked until it answers.
 void service_module::put_back(const std::vector<std::string>& chain, model::path_id id) {
-  const model::service_path path{id, settings_.service.name, chain, settings_.service.tenant};
-  store_.put_if_absent(store::table::paths, model::keys::path(id), model::encode(path), 0,
+  store_.put_if_absent(store::table::paths, model::keys::path(id), model::encode(own_path(id, chain)), 0,
                        [this, chain, id](const expected<store::op_result, store::store_error>& result) {
                          if (!result) {
                            ended_paths_.emplace(id, chain);
@@ -419,7 +417,7 @@ void service_module::adopt(const proposed_flow& flow, const store::op_result& re
   // The switch agent hears of paths by its own watch, too, but later than of the first flow.
   const auto tell_path = [&](bool is_news) {
     if (is_news)
-      answers.paths.push_back({flow.path, settings_.service.name, flow.chain});
+      answers.paths.push_back(own_path(flow.path, flow.chain));
   };
   if (keeps_its_path(flow, result, answers))
     return;

@@ -122,6 +122,10 @@ private:
   [[nodiscard]] bool is_mine(const model::service_path& path) const noexcept {
     return path.service == settings_.service.name && path.tenant == settings_.service.tenant;
   }
+  /// The tenant too: what a function that rewrites gives back is taken for that of its path.
+  [[nodiscard]] model::service_path own_path(model::path_id id, const std::vector<std::string>& chain) const {
+    return {id, settings_.service.name, chain, settings_.service.tenant};
+  }
   void make_path(const std::vector<std::string>& chain, model::path_id id, int attempts_left);
   void put_back(const std::vector<std::string>& chain, model::path_id id);
   /// What a write met at a path's place is that path, with this chain.

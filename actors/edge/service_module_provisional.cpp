@@ -63,7 +63,7 @@ bool service_module::decide_provisionally(const proposed_flow& flow, program_flo
   ++tally_.provisional;
   if (flow.packet.trace != 0)
     note(flow.packet, "provisional", {{"path", model::keys::path(path)}});
-  answers.paths.push_back({path, settings_.service.name, *chain});
+  answers.paths.push_back(own_path(path, *chain));
   answers.installs.push_back(installation(record, flow.packet.hold));
   await_publication(*remembered);
   return true;

@@ -95,7 +95,7 @@ std::optional<model::service_path> service_module::path_of(model::path_id id) co
   const auto* chain = paths_.chain_of(id);
   if (chain == nullptr)
     return std::nullopt;
-  return model::service_path{id, settings_.service.name, *chain, settings_.service.tenant};
+  return own_path(id, *chain);
 }
 
 caf::result<foretold_decision> service_module::foretell(const foretell_decision& question) {
@@ -110,7 +110,7 @@ caf::result<foretold_decision> service_module::foretell(const foretell_decision&
         entry(packet.trace, "remembered", {{"path", model::keys::path(known->path)}, {"version", known->version}})));
     decision.path = path_of(known->path);
     if (!decision.path) // another service's then, or gone: the agent asks the store
-      decision.path = model::service_path{known->path, settings_.service.name, {}, known->of.tenant};
+      decision.path = own_path(known->path, {});
   } else {
     // On a copy: neither the count of choices nor the next draw is touched.
     auto chooser = chooser_;
