@@ -175,6 +175,28 @@ TEST_CASE("cut off from the store, a flow takes a path through a large class's i
   CHECK(w.fast_path.all<dataplane::install_flow>().size() == 10);
 }
 
+TEST_CASE("cut off from the store, a flow takes no path that has the classes of its chain in another order") {
+  world w;
+  w.web.affinity = model::affinity::provisional;
+  w.web.chain = {"firewall", "cache"};
+  w.put(store::table::catalogue, model::keys::vnf_class("cache"),
+        model::encode(model::vnf_class{"cache", "netns", true, {}}));
+  w.put(store::table::instances, "c-1", model::encode(model::vnf_instance{"c-1", "cache", "dc", rloc_of_dc}));
+  publish(w, {"fw-1"});
+  const bool is_in_order = GENERATE(true, false);
+  const std::vector<std::string> in_order{"fw-1", "c-1"}, reversed{"c-1", "fw-1"};
+  w.put(store::table::paths, model::keys::path(2),
+        model::encode(model::service_path{2, "web", is_in_order ? in_order : reversed}));
+  w.put(store::table::digests, "cache", model::encode(model::class_digest{"cache", {{"c-1", "dc", rloc_of_dc}}}));
+  for (const auto which : {1u, 0u})
+    w.put(store::table::digests, model::keys::digest("firewall", which), model::encode(hand(which, 2, "fw-1")));
+  w.pass(1s);
+  w.simulation.network().partition({{"e1"}, {"s1"}});
+  w.raise(connection);
+  w.pass(3s);
+  CHECK(w.fast_path.all<dataplane::install_flow>().empty() == !is_in_order);
+}
+
 TEST_CASE("consistent gives a connection the same instance of a large class, however that is dealt") {
   world w;
   w.web.policy = policy::kind::consistent;

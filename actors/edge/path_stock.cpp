@@ -151,9 +151,9 @@ bool path_stock::is_usable(const resolved& chain) const {
   return std::ranges::all_of(chain.instances, [this](const instance* one) { return is_usable(*one); });
 }
 
-bool path_stock::may_take_flows(const std::string& name) const {
+bool path_stock::may_take_flows(const std::string& name, std::size_t place) const {
   const auto known = is_needed_ ? instances_.find(name) : instances_.end();
-  return known != instances_.end() && known->second.of != nullptr && is_usable(known->second);
+  return known != instances_.end() && known->second.of == chain_[place] && is_usable(known->second);
 }
 
 std::size_t path_stock::quota_of(const instance& one) const {

@@ -59,8 +59,8 @@ public:
   /// The classes make many chains, and the policy has no bound of its own: `consistent` has its table, and
   /// `least-loaded` its repertoire while no class is dealt in hands (actors/policy/deal.hpp).
   [[nodiscard]] bool is_needed() const noexcept { return is_needed_; }
-  /// By its row, its edge and the digests lately; false unless is_needed().
-  [[nodiscard]] bool may_take_flows(const std::string& name) const;
+  /// At that place of the service's chain: by its row, its edge and the digests lately. False unless is_needed().
+  [[nodiscard]] bool may_take_flows(const std::string& name, std::size_t place) const;
 
   struct request {
     /// The policy's choice.

@@ -29,7 +29,8 @@ const std::vector<std::string>* service_module::nearest_chain(const chain_list& 
                                                               const dataplane::packet_in& packet) const {
   const auto is_candidate = [&](const std::string& instance, std::size_t place) {
     const auto& vnf_class = settings_.service.chain[place];
-    if (stock_.may_take_flows(instance) || chooser_.is_member(vnf_class, instance)) // a hand has few of a large class
+    // A hand has few of a large class.
+    if (stock_.may_take_flows(instance, place) || chooser_.is_member(vnf_class, instance))
       return true;
     const auto known = digests_.find(vnf_class);
     return known != digests_.end() &&
