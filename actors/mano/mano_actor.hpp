@@ -76,7 +76,7 @@ private:
     time_point changed_at{};
     /// From when on a report is missed, if there is none.
     time_point report_due{};
-    /// Its node has said, since it is there, that the instance runs.
+    /// Its node has said, since it is there and was last told to stop it, that the instance runs.
     bool is_confirmed = false;
     /// A step is under way.
     bool is_busy = false;
@@ -152,6 +152,7 @@ private:
   void start_at(const std::string& node, const model::vnf_instance& instance, const model::lifecycle_reply& taken,
                 const done_callback& done);
   void write(const std::string& name, store::revision version, std::optional<model::vnf_instance> row);
+  void confirm(const std::string& name);
   void settle(const std::string& name, const std::string& problem);
 
   // What it does for classes.

@@ -392,6 +392,25 @@ TEST_CASE("an instance that takes longer to make than a MANO waits is made once"
   check_has_firewall(world, "dc1", true);
 }
 
+TEST_CASE("a dead instance is made anew though nobody wrote down that it was stopped, and its last report is gone") {
+  mano_world world;
+  (void)world.add_mano("a", one_movable_firewall());
+  world.pass(4s);
+  for (const auto& record : world.simulation.observatory().snapshot())
+    if (record.name.starts_with("edge/dc1/driver"))
+      world.simulation.hold_back(record.id);
+  auto& edge = world.edges.at("dc1");
+  edge.driver->running.erase("fw-1");
+  world.pass(10s);
+  REQUIRE_FALSE(edge.at.directory->find(edge_names::vnf_monitor("dc1", "fw-1"))); // the order to stop has come
+  REQUIRE(world.execute(store::erase_op{store::table::status, model::keys::status("firewall", "fw-1")}).ok());
+  world.pass(instantiate_timeout);
+  world.simulation.release_all();
+  world.pass(10s);
+  CHECK(world.instance("fw-1").phase == model::instance_phase::running);
+  check_has_firewall(world, "dc1", true);
+}
+
 TEST_CASE("an instance that is being started is not ended underneath") {
   mano_world world;
   const auto started = instantiate(world), ended = terminate(world);

@@ -38,16 +38,19 @@ void mano_actor::advance(known_instance& instance) {
     instance.is_busy = true;
     return start_at(instance.row.node, instance.row, {},
                     [this, name = instance.row.name](const model::lifecycle_reply& reply) {
-                      if (const auto known = instances_.find(name); known != instances_.end() && reply.done)
-                        known->second.is_confirmed = true;
+                      if (reply.done)
+                        confirm(name);
                       settle(name, reply.failure);
                     });
   }
   const auto step = mano::next_step(instance.row, view_of(instance), vnf_class);
   if (!step)
     return;
-  if (step->what == mano::step::order::stop && instance.row.phase == instance_phase::running)
-    ++instance.heals;
+  if (step->what == mano::step::order::stop) {
+    instance.heals += instance.row.phase == instance_phase::running ? 1 : 0;
+    // It may be carried out and never be written down, and no monitor is left to say that the instance is gone.
+    instance.is_confirmed = false;
+  }
   instance.is_busy = true;
   carry_out(instance, *step);
 }
@@ -70,8 +73,10 @@ void mano_actor::carry_out(const known_instance& instance, const mano::step& ste
     if (!reply.done)
       return settle(name, reply.failure);
     auto next = then;
-    if (is_start)
+    if (is_start) {
       next->rloc = reply.done->rloc;
+      confirm(name);
+    }
     write(name, version, std::move(next));
   };
   switch (step.what) {
@@ -193,7 +198,7 @@ void mano_actor::write(const std::string& name, store::revision version, std::op
           return;
         auto& known = at->second;
         // If it did not take it, something else is wished by now: the watch says what, and what was done may be wrong.
-        known.is_confirmed = done->ok() && !has_moved && row.phase != instance_phase::starting;
+        known.is_confirmed &= done->ok() && !has_moved && row.phase != instance_phase::starting;
         if (done->ok()) {
           spdlog::info("instance {} is {} at {}", name, to_string(row.phase), row.node);
           // Unless the watch was faster.
@@ -205,6 +210,11 @@ void mano_actor::write(const std::string& name, store::revision version, std::op
         }
         settle(name, "");
       });
+}
+
+void mano_actor::confirm(const std::string& name) {
+  if (const auto known = instances_.find(name); known != instances_.end())
+    known->second.is_confirmed = true;
 }
 
 void mano_actor::settle(const std::string& name, const std::string& problem) {
