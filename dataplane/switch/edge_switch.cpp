@@ -389,11 +389,12 @@ void edge_switch::miss_on_path(arrival& in) noexcept {
       .tenant = in.where.tenant(), .forward = step.way == direction::forward ? tuple : tuple.reversed(), .path = path};
   plan(order.tenant, order.forward, found.program, plan_);
   // A flow that was decided here and forgotten, as in a cold start: no packet of it will ask again, and its row would
-  // have nobody. Those of visitors are told of by program(). A host's own packet says nothing: it may be a rewritten
-  // one.
+  // have nobody. Those of visitors are told of by program(). A host's own packet says nothing where it may be a
+  // rewritten one; nor by a default route, which after a start stands for the prefixes of other edges, too.
   const auto* anchor = anchor_of(plan_.routes);
-  order.owner = (step.way == direction::reverse || anchor != plan_.routes[1]) && anchor != nullptr &&
-                anchor->is_local() && anchor->stay == 0 &&
+  order.owner = anchor != nullptr && anchor->is_local() && anchor->stay == 0 &&
+                (step.way == direction::reverse || anchor != plan_.routes[1] ||
+                 (anchor->prefix.length > 0 && !rewrites(found.program))) &&
                 flows_.find_connection(order.tenant, order.forward, plan_.name) == none;
   if (order.owner && !border_.emit(flow_listed{order.tenant, order.forward, path}))
     return drop(in.frame, drop_reason::packet_in_ring_full);

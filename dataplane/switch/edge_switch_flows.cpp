@@ -28,10 +28,6 @@ port_id port_of(const flow_entry& entry, const path_program& path) noexcept {
   return left.vlan != 0 ? left.out_arm : no_port;
 }
 
-bool rewrites(const path_program& path) noexcept {
-  return path.rewrites_elsewhere || std::ranges::any_of(path.hops, [](const path_hop& hop) { return hop.vlan != 0; });
-}
-
 } // namespace
 
 // --- Flows ----------------------------------------------------------------------------------------------------------

@@ -165,6 +165,25 @@ TEST_CASE("a site's flow is of the edge where its responder is") {
   CHECK(told_of(it) == std::vector{80});
 }
 
+TEST_CASE("a flow that its edge has forgotten is that one's again when a packet of its host comes by on the path") {
+  edge it;
+  auto on = here();
+  std::vector<int> wanted;
+  SECTION("of a prefix here") {
+    wanted = {51514};
+  }
+  SECTION("but not if it may have been rewritten") {
+    on.rewrites_elsewhere = true;
+  }
+  SECTION("nor if only a default route says that the host is here") {
+    it.order(set_mappings{eid_table::make({local_route("0.0.0.0/0", host)}).value()});
+  }
+  it.order(set_path{on});
+  it.receive(under, from_overlay(request().build(), at_step(path, 255)));
+  REQUIRE(it.sent().size() == 1);
+  CHECK(told_of(it, roamed::no) == wanted);
+}
+
 TEST_CASE("a flow that has roamed here while there was no room to tell is told at a later packet") {
   edge it{bench::small(), {.events = 4}};
   it.order(set_path{elsewhere()});

@@ -249,9 +249,10 @@ TEST_CASE("an unknown path is asked for once, whatever flows come on it, and the
   it.receive(out_arm, request(1).build());
   it.receive(in_arm, reply(1).build());
   CHECK(it.sent_flows() == flows{"1 100/254 1>80", "0 80>1"});
-  const auto told = it.events(); // no question: the reply's flow began here
-  REQUIRE(told.size() == 1);
-  CHECK(std::get<flow_listed>(told[0]).forward.source_port == 3);
+  const auto told = it.events(); // no question: these flows began here
+  REQUIRE(told.size() == 3);
+  for (std::size_t i = 0; i < told.size(); ++i)
+    CHECK(std::get<flow_listed>(told[i]).forward.source_port == i + 1);
   CHECK(it.new_drops() == "none");
 }
 
@@ -435,6 +436,7 @@ TEST_CASE("a packet at the end of its path to an EID that has no place any more 
   it.order(set_path{{path, {local_hop(in_arm, out_arm)}}});
   it.receive(under, from_overlay(request().build(), {.spi = path, .si = 255, .has_nsh = true}));
   CHECK(it.sent_flows() == flows{"2 51514>80"});
+  CHECK(std::holds_alternative<flow_listed>(it.events().at(0)));
   it.receive(out_arm, request().build());
   const auto asked = it.packet_ins();
   REQUIRE(asked.size() == 1);

@@ -30,6 +30,10 @@ std::optional<path_step> step_at(const path_program& path, direction way, std::u
   return out;
 }
 
+bool rewrites(const path_program& path) noexcept {
+  return path.rewrites_elsewhere || std::ranges::any_of(path.hops, [](const path_hop& hop) { return hop.vlan != 0; });
+}
+
 const path_hop* hop_at(const path_program& path, path_step step) noexcept {
   const auto count = path.hops.size();
   if (step.position >= count)

@@ -70,6 +70,9 @@ private:
   std::size_t count_ = 0;
 };
 
+/// Whether one of its functions may change addresses or ports.
+[[nodiscard]] bool rewrites(const path_program& path) noexcept;
+
 /// The hop `step` delivers to; nullptr at the egress. REQUIRES: step.position <= path.hops.size().
 [[nodiscard]] const path_hop* hop_at(const path_program& path, path_step step) noexcept;
 
