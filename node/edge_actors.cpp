@@ -102,7 +102,7 @@ std::vector<runtime::child_spec> edge_children(edge_surroundings in) {
   });
   add(actors::edge_names::path_keeper(name), [here](caf::local_actor& parent, const caf::actor&) {
     const actors::path_keeper_settings settings{here->self.name, hash_text(here->self.name, here->lease),
-                                                here->accounts};
+                                                here->accounts, here->tags};
     return parent.spawn<actors::path_keeper>(settings, here->fast_path.statistics(), here->client(), here->directory);
   });
   add(actors::edge_names::instance_mover(name), [here](caf::local_actor& parent, const caf::actor&) {

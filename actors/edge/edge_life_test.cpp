@@ -178,15 +178,18 @@ TEST_CASE("a function that rewrites has room for the paths in use, however many 
     miss.hold = id;
     w.fast_path.events.push_back(miss);
     caf::anon_send(w.e1.directory->find(edge_names::switch_agent("e1")), runtime::wake_atom_v);
-    w.pass(10ms);
+    w.pass(tag_patience + 10ms);
     const auto orders = w.fast_path.all<dataplane::set_path>();
     return !orders.empty() && orders.back().path.id == id;
   };
   for (model::path_id id = 2; id <= 2 * (dataplane::max_path_vlan + 10); id += 2)
     REQUIRE(programmed(id));
-  CHECK(w.fast_path.all<dataplane::remove_path>().size() == 10);
+  CHECK(std::ranges::count(w.fast_path.all<dataplane::remove_path>(), false, &dataplane::remove_path::unless_used) ==
+        10);
   for (auto& path : w.fast_path.counters->paths)
     path.flows_here.set(1);
+  for (const auto& [id, tag] : w.tags->of("fw-1"))
+    (void)programmed(id); // if it was forgotten as idle
   CHECK_FALSE(programmed(0x1000));
 
   // One that is steered here and finds none no longer leads to where it was.
@@ -194,6 +197,36 @@ TEST_CASE("a function that rewrites has room for the paths in use, however many 
   REQUIRE(programmed(0x2000, "afar"));
   w.put(store::table::paths, model::keys::path(0x2000), model::encode(model::service_path{0x2000, "web", {"fw-1"}}));
   CHECK(w.fast_path.all<dataplane::remove_path>().back().id == 0x2000);
+}
+
+TEST_CASE("paths that only seem idle keep their VLANs: the switch had yet to count their flows") {
+  living_world w{model::fallback::drop, true};
+  const auto ask_for = [&](model::path_id id, dataplane::hold_id hold) {
+    dataplane::packet_in miss;
+    miss.reason = dataplane::packet_in_reason::path_miss;
+    miss.spi = id;
+    miss.hold = hold;
+    w.fast_path.events.push_back(miss);
+  };
+  constexpr model::path_id last = 2 * (dataplane::max_path_vlan + 1);
+  for (model::path_id id = 2; id <= last; id += 2) {
+    w.put(store::table::paths, model::keys::path(id), model::encode(model::service_path{id, "web", {"fw-1"}}));
+    ask_for(id, id);
+  }
+  const auto wake = [&] { caf::anon_send(w.e1.directory->find(edge_names::switch_agent("e1")), runtime::wake_atom_v); };
+  wake();
+  w.pass(10ms);
+  const auto before = w.tags->of("fw-1");
+  CHECK_FALSE(before.contains(last));
+  for (const auto& order : w.fast_path.all<dataplane::remove_path>()) {
+    REQUIRE(order.unless_used);
+    ask_for(order.id, dataplane::no_hold);
+  }
+  for (auto& path : w.fast_path.counters->paths)
+    path.flows_here.set(1);
+  wake();
+  w.pass(1s);
+  CHECK(w.tags->of("fw-1") == before);
 }
 
 TEST_CASE("what the edge sends to see whether a function works is no load of its") {

@@ -105,6 +105,13 @@ struct instance_turned {
   bool healthy = false;
 };
 
+/// Switch agent → path keeper: a path is needed across an instance of this node whose VLANs are all in use. It is said
+/// again while packets come for the path.
+struct tags_exhausted {
+  model::path_id path = 0;
+  std::string instance;
+};
+
 /// Link prober → path keeper and service modules: the edges that do not answer now, complete.
 struct edges_unreachable {
   std::set<std::string> edges;
@@ -223,6 +230,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::open_instance)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::close_instance)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::agent_started)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::instance_turned)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::tags_exhausted)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::edges_unreachable)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::use_detours)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::idle_paths_due)

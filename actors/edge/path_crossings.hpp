@@ -7,10 +7,15 @@
 
 #include <set>
 #include <string>
+#include <string_view>
 #include <unordered_map>
 #include <vector>
 
 namespace glocal::actors {
+
+/// Stands on a path for each of its instances when there was no VLAN for it. No name is spelled so, and edges do as
+/// when an instance has ended: they forget the path, and its flows are decided anew. An erased row they would put back.
+inline constexpr std::string_view given_up = "(given up)";
 
 class path_crossings {
 public:

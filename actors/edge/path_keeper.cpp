@@ -62,6 +62,10 @@ caf::behavior path_keeper::make_behavior() {
         unreachable_ = news.edges;
         stand_in();
       },
+      [this](const tags_exhausted& news) {
+        if (auto change = steering_.give_up(news.path, news.instance, settings_.tags->of(news.instance)))
+          apply({std::move(*change)}, given_up_);
+      },
       [this](runtime::tick_atom) {
         stale_ = false;
         apply(steering_.repairs(), repaired_);
@@ -277,9 +281,9 @@ void path_keeper::settle(const path_steering::change& wanted, const store::op_re
 
 runtime::state_entries path_keeper::state_summary() const {
   const auto number = [](std::uint64_t value) { return std::to_string(value); };
-  return {{"paths", number(steering_.paths())}, {"changing", number(changing_.size())},
-          {"repaired", number(repaired_)},      {"balanced", number(balanced_)},
-          {"adopted", number(adopted_)},        {"failures", number(failures_)}};
+  return {{"paths", number(steering_.paths())}, {"changing", number(changing_.size())}, {"repaired", number(repaired_)},
+          {"balanced", number(balanced_)},      {"adopted", number(adopted_)},          {"failures", number(failures_)},
+          {"given_up", number(given_up_)}};
 }
 
 } // namespace glocal::actors

@@ -11,6 +11,7 @@
 #include "actors/edge/messages.hpp"
 #include "actors/edge/path_accounts.hpp"
 #include "actors/edge/path_steering.hpp"
+#include "actors/edge/path_tags.hpp"
 #include "actors/edge/scale_requests.hpp"
 #include "actors/store/actor_store.hpp"
 #include "dataplane/switch/counters.hpp"
@@ -31,6 +32,8 @@ struct path_keeper_settings {
   std::uint64_t seed = 0;
   /// Tells which counters are a path's.
   std::shared_ptr<path_accounts> accounts = std::make_shared<path_accounts>();
+  /// Tells which paths have a VLAN just now.
+  std::shared_ptr<const path_tags> tags = std::make_shared<path_tags>();
   scaling_pace scaling{};
 };
 
@@ -82,7 +85,7 @@ private:
   std::array<double, dataplane::max_path_accounts> rates_{};
   std::chrono::steady_clock::time_point measured_;
   bool stale_ = false, looks_for_missing_ = false;
-  std::uint64_t repaired_ = 0, balanced_ = 0, adopted_ = 0, failures_ = 0;
+  std::uint64_t repaired_ = 0, balanced_ = 0, given_up_ = 0, adopted_ = 0, failures_ = 0;
 };
 
 } // namespace glocal::actors

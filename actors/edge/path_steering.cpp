@@ -77,10 +77,12 @@ void path_steering::update(model::path_id id, std::optional<model::service_path>
     if (used_.contains(id))
       stranded_.insert(id);
     paths_.insert_or_assign(id, known_path{std::move(*path), version});
+    note_orphaned(id);
   } else if (paths_.erase(id) > 0) {
     crossings_.erase(id);
     stood_in_.erase(id);
     stranded_.erase(id);
+    orphaned_.erase(id);
   }
 }
 
@@ -89,8 +91,15 @@ void path_steering::update(const std::string& name, std::optional<model::vnf_ins
   if (const auto mine = here_.find(name);
       mine != here_.end() && (!instance || has_left(*instance, mine->second.node, mine->second.generation)))
     here_.erase(mine);
+  const auto before = instances_.find(name);
+  const bool has_changed =
+      instance ? ended_.erase(name) > 0
+               : before != instances_.end() && !is_stateful(before->second.vnf_class) && ended_.insert(name).second;
   follow(instances_, name, std::move(instance));
   note_stranded(name);
+  if (has_changed)
+    for (const auto id : crossings_.of(name))
+      note_orphaned(id);
 }
 
 void path_steering::update(const std::string& name, std::optional<model::vnf_class> vnf_class) {
@@ -141,6 +150,21 @@ void path_steering::note_stranded(const std::string& instance) {
         stranded_.insert(id);
 }
 
+/// Edges would forget such a path, and its flows get other instances of all classes. Not every edge sees to it: there
+/// may be thousands of paths, and of edges.
+void path_steering::note_orphaned(model::path_id id) {
+  const auto& names = paths_.at(id).path.instances;
+  const auto has_ended = [this](const std::string& name) { return ended_.contains(name); };
+  const auto keeps_state_here = [this](const std::string& name) {
+    const auto row = instances_.find(name);
+    return here_.contains(name) && row != instances_.end() && is_stateful(row->second.vnf_class);
+  };
+  if (std::ranges::any_of(names, has_ended) && std::ranges::any_of(names, keeps_state_here))
+    orphaned_.insert(id);
+  else
+    orphaned_.erase(id);
+}
+
 bool path_steering::is_here(const std::string& instance) const {
   const auto known = here_.find(instance);
   return known != here_.end() && known->second.is_healthy;
@@ -152,7 +176,9 @@ bool path_steering::is_lost(const std::string& instance, model::path_id on) cons
   if (known != here_.end())
     return !known->second.is_healthy ||
            (where != instances_.end() && !where->second.takes_flows() && !is_stateful(where->second.vnf_class));
-  return where != instances_.end() && unreachable_.contains(where->second.node) && used_.contains(on);
+  if (where == instances_.end())
+    return ended_.contains(instance);
+  return unreachable_.contains(where->second.node) && used_.contains(on);
 }
 
 bool path_steering::may_stand_in(const known_path& known) const {
@@ -170,6 +196,12 @@ bool path_steering::has_successor(const std::string& instance, const std::string
 bool path_steering::is_stateful(const std::string& vnf_class) const {
   const auto known = classes_.find(vnf_class);
   return known == classes_.end() || known->second.stateful;
+}
+
+bool path_steering::has_tag_to_spare(const std::string& vnf_class, const std::string& instance, double coming) const {
+  const auto known = classes_.find(vnf_class);
+  return known == classes_.end() || !known->second.rewrites ||
+         static_cast<double>(crossings_.of(instance).size()) + coming < dataplane::max_path_vlan;
 }
 
 const std::string* path_steering::class_at(const model::service_path& path, std::size_t position) const {
@@ -198,6 +230,7 @@ std::vector<path_steering::change> path_steering::repairs() {
     if (const auto& across = crossings_.of(name); !across.empty() && is_lost(name, *across.begin()))
       suspects.insert(across.begin(), across.end());
   suspects.insert(stranded_.begin(), stranded_.end());
+  suspects.insert(orphaned_.begin(), orphaned_.end());
   std::vector<change> out;
   for (const auto id : suspects)
     if (auto wanted = repaired(paths_.at(id)))
@@ -305,6 +338,7 @@ std::optional<std::string> path_steering::replacement(const std::string& vnf_cla
       std::erase_if(usable, std::not_fn(is_better));
   };
   prefer([&](const offered& each) { return !shuns(service, each.name); });
+  prefer([&](const offered& each) { return has_tag_to_spare(vnf_class, each.name, moved_[each.name]); });
   prefer([](const offered& each) { return each.is_near; });
   if (usable.empty())
     return std::nullopt;
@@ -323,6 +357,7 @@ std::vector<path_steering::change> path_steering::balance(const std::string& vnf
     return out;
   const auto& candidates = digest->second;
   const auto [loads, weight, mean, of_flow] = relative_loads{candidates};
+  std::vector<double> given(candidates.size());
   for (std::size_t hot_one = 0; hot_one < candidates.size(); ++hot_one) {
     const auto& name = candidates[hot_one].instance;
     if (!is_here(name))
@@ -373,8 +408,10 @@ std::vector<path_steering::change> path_steering::balance(const std::string& vnf
       // Moved only if both are nearer to the mean afterwards, taken together.
       if (room[to] <= 0 || load * (weight[hot_one] + weight[to]) / 2 >= excess + room[to] ||
           unreachable_.contains(candidates[to].node) || shuns(service, candidates[to].instance) ||
-          std::find(on.begin(), on.end(), candidates[to].instance) != on.end())
+          std::find(on.begin(), on.end(), candidates[to].instance) != on.end() ||
+          !has_tag_to_spare(vnf_class, candidates[to].instance, given[to]))
         continue;
+      ++given[to];
       auto path = known->path;
       std::replace(path.instances.begin(), path.instances.end(), name, candidates[to].instance);
       out.push_back({std::move(path), known->version});
@@ -387,6 +424,32 @@ std::vector<path_steering::change> path_steering::balance(const std::string& vnf
     patience = -settling_digests;
   }
   return out;
+}
+
+/// Whether new flows that would take `of` may take `path` in its place.
+bool path_steering::can_take_flows(const model::service_path& path, const model::service_path& of) const {
+  const auto stands_for = [this](const std::string& name, const std::string& other) {
+    const auto one = instances_.find(name), its = instances_.find(other);
+    if (one == instances_.end() || its == instances_.end())
+      return name == other;
+    return one->second.vnf_class == its->second.vnf_class && one->second.takes_flows();
+  };
+  return path.service == of.service && std::ranges::equal(path.instances, of.instances, stands_for);
+}
+
+std::optional<path_steering::change> path_steering::give_up(model::path_id id, const std::string& instance,
+                                                            const model::tags_by_path& tagged) const {
+  const auto& across = crossings_.of(instance);
+  if (!across.contains(id) || tagged.contains(id))
+    return std::nullopt;
+  auto [path, version] = paths_.at(id);
+  const auto takes_over = [&, &of = path](model::path_id other) {
+    return tagged.contains(other) && can_take_flows(paths_.at(other).path, of);
+  };
+  if (std::ranges::none_of(across, takes_over))
+    return std::nullopt;
+  std::ranges::fill(path.instances, given_up);
+  return change{std::move(path), version};
 }
 
 std::vector<model::vnf_instance> path_steering::unheard_of(const std::string& node) const {

@@ -4,11 +4,14 @@
 // Repair: a path that crosses an instance which is down, or of a stateless class and to take no more flows, goes
 // through another one of its class; when there is none, past the class if that is `when_down: pass`, else it stays and
 // waits. Past a stateless class it comes back when an instance is up again; flows that began without a stateful one end
-// without it. Balance: an instance of a stateless class that carries clearly more than its class's mean gives away
+// without it. One that was led to a stateless instance as that ended is repaired where it crosses a stateful one.
+// Balance: an instance of a stateless class that carries clearly more than its class's mean gives away
 // whole paths, so many that it has the mean. What all hot ones give together is what the others lack, and each path's
 // new instance is drawn in proportion to that: so edges that act at the same moment on the same state do not herd.
 // Paths of a service whose policy does not seek even load go only while the instance is beyond its capacity.
 // Hysteresis: only after `patient_digests` in a row, and not again until what was moved can be seen.
+// An instance that rewrites has VLANs for few paths: repairs prefer one with room, balance needs it, and a path that
+// finds none all the same is given up.
 //
 // A change names the version it is of: whoever changes a path first wins, the others adopt (DESIGN section 3).
 // Deterministic for a seed. Threading: none. Cost of a question: O(instances here + the paths it is about).
@@ -73,6 +76,10 @@ public:
   /// @param load_on what crosses this edge on a path, as load_of() has it; 0 when it is not known.
   [[nodiscard]] std::vector<change> balance(const std::string& vnf_class,
                                             const std::function<double(model::path_id)>& load_on);
+  /// For a path that has no VLAN at `instance`, where those of `tagged` have. Nothing unless one of these can take its
+  /// flows: else it would only be made again, and it is to get the next VLAN that is free.
+  [[nodiscard]] std::optional<change> give_up(model::path_id id, const std::string& instance,
+                                              const model::tags_by_path& tagged) const;
 
   /// The instances that should be at `node`, and of which it was not said how they have turned.
   [[nodiscard]] std::vector<model::vnf_instance> unheard_of(const std::string& node) const;
@@ -88,6 +95,7 @@ private:
 
   [[nodiscard]] bool is_lost(const std::string& instance, model::path_id on) const;
   void note_stranded(const std::string& instance);
+  void note_orphaned(model::path_id id);
   [[nodiscard]] bool may_stand_in(const known_path& known) const;
   [[nodiscard]] bool is_here(const std::string& instance) const;
   /// The class at a position of a path; nullptr when it is gone past, and the path is not of its service as that is
@@ -102,6 +110,9 @@ private:
   [[nodiscard]] std::optional<std::string> replacement(const std::string& vnf_class, const known_path& known);
   [[nodiscard]] bool has_successor(const std::string& instance, const std::string& vnf_class) const;
   [[nodiscard]] bool is_stateful(const std::string& vnf_class) const;
+  /// @param coming paths that are being led to it.
+  [[nodiscard]] bool has_tag_to_spare(const std::string& vnf_class, const std::string& instance, double coming) const;
+  [[nodiscard]] bool can_take_flows(const model::service_path& path, const model::service_path& of) const;
 
   policy::random_source random_;
   std::map<model::path_id, known_path> paths_;
@@ -123,6 +134,10 @@ private:
   std::set<model::path_id> used_;
   /// Those of them that lead through such an edge, or have changed since that was last said.
   std::set<model::path_id> stranded_;
+  /// Instances of stateless classes that were seen to end, until their names are used again; and the paths across them
+  /// whose flows have state here.
+  std::set<std::string> ended_;
+  std::set<model::path_id> orphaned_;
   /// The versions of paths that were to be led past `unreachable_`.
   std::map<model::path_id, std::set<store::revision>> stood_in_;
   /// Paths put on an instance since its class's last digest.

@@ -61,6 +61,21 @@ struct world {
 
 } // namespace
 
+TEST_CASE("a path that was led to a stateless instance as that ended is repaired where its flows have state") {
+  world w;
+  const bool has_ended_before = GENERATE(false, true);
+  if (has_ended_before)
+    w.it.update("opt-2", std::optional<model::vnf_instance>{});
+  w.path(2, {"fw-1", "opt-2"});
+  w.path(4, {"fw-2", "opt-2"});
+  w.path(6, {"fw-1", "opt-9"}); // new, and not heard of yet
+  w.it.update("opt-2", std::optional<model::vnf_instance>{});
+  const auto changes = w.accept(w.it.repairs());
+  REQUIRE(changes.size() == 1);
+  CHECK(changes[0].path == model::service_path{2, "web", {"fw-1", "opt-1"}});
+  CHECK(w.it.repairs().empty());
+}
+
 TEST_CASE("paths that cross an instance that went down go through another one, and only those") {
   world w;
   w.path(2, {"fw-1", "opt-1"}, 7);
@@ -503,4 +518,82 @@ TEST_CASE("where distance counts, an instance of a large class is replaced by it
     return change.path.instances.front() == large_world::numbered(change.path.id + 1).name;
   };
   CHECK(std::ranges::count_if(w.it.repairs(), is_neighbour) >= 90);
+}
+
+namespace {
+
+/// The optimisers rewrite, and opt-2 has paths for all its VLANs but `spare`.
+struct world_with_tags : world {
+  explicit world_with_tags(model::path_id spare) {
+    model::vnf_class optimiser;
+    optimiser.name = "opt", optimiser.stateful = false, optimiser.rewrites = true;
+    it.update("opt", std::optional{optimiser});
+    for (model::path_id i = 1; i <= dataplane::max_path_vlan - spare; ++i) {
+      path(1000 + 2 * i, {"fw-2", "opt-2"});
+      tags.emplace(1000 + 2 * i, i);
+    }
+  }
+
+  model::tags_by_path tags;
+};
+
+auto led_to(const std::vector<path_steering::change>& changes, const std::string& optimiser) {
+  return std::ranges::count(changes, optimiser, [](const auto& each) { return each.path.instances[1]; });
+}
+
+} // namespace
+
+TEST_CASE("paths of an instance that is down go to one that has VLANs for them, however loaded it is") {
+  world_with_tags w{3};
+  w.digest("opt", {{"opt-2", 0}, {"opt-3", 1000}});
+  for (model::path_id id = 2; id <= 40; id += 2)
+    w.path(id, {"fw-1", "opt-1"});
+  w.it.turned(world::instance("opt-1"), false);
+  const auto changes = w.it.repairs();
+  CHECK(led_to(changes, "opt-2") == 3);
+  CHECK(led_to(changes, "opt-3") == 17);
+}
+
+TEST_CASE("a hot instance gives another one no more paths than that has VLANs for") {
+  world_with_tags w{3};
+  for (model::path_id id = 2; id <= 40; id += 2)
+    w.path(id, {"fw-1", "opt-1"});
+  std::vector<path_steering::change> changes;
+  for (int i = 0; i < path_steering::patient_digests; ++i) {
+    w.digest("opt", {{"opt-1", 200}, {"opt-2", 0}});
+    changes = w.it.balance("opt", [](model::path_id) { return 10.0; });
+  }
+  CHECK(led_to(changes, "opt-2") == 3);
+}
+
+TEST_CASE("a path without a VLAN is given up only where one that has can take its flows") {
+  world_with_tags w{0};
+  model::service_path path{2, "web", {"fw-1", "opt-2"}};
+  const auto gives_up = [&] {
+    w.it.update(path.id, path, 7);
+    return w.it.give_up(path.id, "opt-2", w.tags);
+  };
+  CHECK(gives_up() == path_steering::change{{2, "web", instance_names(2, std::string{given_up})}, 7});
+
+  SECTION("it is of another service") {
+    path.service = "mail";
+  }
+  SECTION("it takes another branch") {
+    path.instances[0] = model::not_crossed;
+  }
+  SECTION("it crosses another class") {
+    path.instances[0] = "opt-3";
+  }
+  SECTION("the others cross an instance that is drained") {
+    auto drained = world::instance("fw-2");
+    drained.phase = model::instance_phase::draining;
+    w.it.update("fw-2", std::optional{drained});
+  }
+  SECTION("it has got one since") {
+    w.tags.emplace(path.id, 1);
+  }
+  SECTION("it has been led elsewhere") {
+    path.instances[1] = "opt-3";
+  }
+  CHECK_FALSE(gives_up());
 }

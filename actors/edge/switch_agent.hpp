@@ -79,6 +79,8 @@ struct switch_agent_settings {
 inline constexpr std::chrono::seconds trace_reader_patience{5};
 /// A path that is gone from the store may still have flows, and who knows of them puts it back.
 inline constexpr std::chrono::seconds lost_path_patience{2};
+/// A path that seemed idle keeps its VLANs for so long: flows may have been on their way, and packets in the function.
+inline constexpr std::chrono::milliseconds tag_patience{100};
 /// How often it looks for paths that no flow uses any more, while there are many.
 inline constexpr std::chrono::seconds idle_path_look{5};
 /// Longest a trace may run.
@@ -133,8 +135,9 @@ private:
   // Paths: from an id to a program in the switch.
   [[nodiscard]] path_wait* wait_for_path(model::path_id id);
   void install(const dataplane::install_flow& order);
-  [[nodiscard]] bool give_tag(model::path_id id, const std::string& instance, arm_ports& arms);
-  [[nodiscard]] bool make_room(const arm_ports& arms);
+  enum class room : std::uint8_t { now, soon, none };
+  [[nodiscard]] room give_tag(model::path_id id, const std::string& instance, arm_ports& arms);
+  [[nodiscard]] room make_room(const arm_ports& arms);
   void take_tags(model::path_id id, const std::vector<std::string>& but_at = {});
   void unprogram(model::path_id id, const dataplane::counters& counted, bool unless_used = false);
   [[nodiscard]] bool is_idle(model::path_id id, const dataplane::counters& counted) const;
@@ -267,6 +270,10 @@ private:
   std::array<std::optional<model::path_id>, 2048> used_lately_;
   /// Paths in the switch that is_lost() is true of, and since when.
   std::map<model::path_id, std::chrono::steady_clock::time_point> lost_;
+  /// Paths with VLANs that the switch was told to remove unless they have flows, and from when on it has none.
+  std::map<model::path_id, std::chrono::steady_clock::time_point> resting_;
+  /// When a tick comes for those that wait for their VLANs.
+  std::chrono::steady_clock::time_point room_due_;
   bool looks_for_idle_ = false, has_said_full_ = false;
   /// By try_uncounted_paths().
   model::path_id last_tried_ = 0;

@@ -141,35 +141,63 @@ void switch_agent::give_up(model::path_id id, drop_reason reason) {
   }
 }
 
-bool switch_agent::give_tag(model::path_id id, const std::string& instance, arm_ports& arms) {
+switch_agent::room switch_agent::give_tag(model::path_id id, const std::string& instance, arm_ports& arms) {
   if (!arms.rewrites || arms.tags.contains(id))
-    return true;
-  if (!arms.admit(id) && !(make_room(arms) && arms.admit(id))) {
+    return room::now;
+  const auto found = arms.admit(id) ? room::now : make_room(arms);
+  if (found == room::now && arms.admit(id))
+    settings_.tags->keep(instance, arms.tags);
+  if (found == room::none) {
     note_error(instance + " has no VLAN left for path " + model::keys::path(id) + ": " +
                std::to_string(arms.tags.size()) + " paths cross it");
-    return false;
+    if (const auto keeper = directory_->find(edge_names::path_keeper(settings_.node)))
+      send(keeper, tags_exhausted{id, instance});
   }
-  settings_.tags->keep(instance, arms.tags);
-  return true;
+  return found;
 }
 
-/// Forgets a path that has a VLAN at these arms and no flows: its next packet programs it again. A path that is not
-/// programmed has its VLAN from before a restart or a move, and may have silent flows: it is the last to lose it.
-bool switch_agent::make_room(const arm_ports& arms) {
-  const auto& counted = southbound_.statistics();
-  std::optional<model::path_id> spare;
-  for (const auto& [id, tag] : arms.tags)
-    if (programmed_.contains(id) ? is_idle(id, counted) : paths_live_ && !paths_.contains(id)) {
-      spare = id;
-      break;
-    } else if (!programmed_.contains(id) && !awaited_.contains(id))
-      spare = id;
-  if (spare)
-    unprogram(*spare, counted);
-  return spare.has_value();
+/// Takes its VLAN from a path without flows. Only the switch knows that for sure, as orders may be on their way to it:
+/// so paths that seem idle are removed unless they are used, and lose their VLANs when it has not asked for them again.
+/// Other paths that are not programmed have theirs from before a restart or a move, and may have silent flows: they are
+/// the last to lose them.
+switch_agent::room switch_agent::make_room(const arm_ports& arms) {
+  const auto now = clock().now();
+  std::vector<model::path_id> in_switch;
+  std::optional<model::path_id> silent;
+  bool is_coming = false;
+  for (const auto& [id, tag] : arms.tags) {
+    const auto rests = resting_.find(id);
+    if (programmed_.contains(id))
+      in_switch.push_back(id);
+    else if (awaited_.contains(id))
+      continue;
+    else if (rests != resting_.end() ? rests->second <= now : paths_live_ && !paths_.contains(id)) {
+      unprogram(id, southbound_.statistics());
+      return room::now;
+    } else if (rests != resting_.end())
+      is_coming = true;
+    else
+      silent = id;
+  }
+  if (!is_coming) {
+    const auto& counted = southbound_.statistics();
+    std::erase_if(in_switch, [&](auto id) { return !is_idle(id, counted); });
+    for (const auto id : in_switch)
+      unprogram(id, counted, true);
+    if (in_switch.empty() && silent)
+      unprogram(*silent, counted);
+    if (in_switch.empty())
+      return silent ? room::now : room::none;
+  }
+  if (room_due_ <= now) {
+    room_due_ = now + tag_patience;
+    delayed_send(this, tag_patience, runtime::tick_atom_v);
+  }
+  return room::soon;
 }
 
 void switch_agent::take_tags(model::path_id id, const std::vector<std::string>& but_at) {
+  resting_.erase(id);
   for (auto& [name, arms] : local_)
     if (std::ranges::find(but_at, name) == but_at.end() && arms.release(id))
       settings_.tags->keep(name, arms.tags);
@@ -273,7 +301,10 @@ void switch_agent::look_for_idle_paths() {
 /// @param counted as of now: to add it up for each path would take many lcores' agent a while.
 void switch_agent::unprogram(model::path_id id, const counters& counted, bool unless_used) {
   submit(remove_path{id, unless_used});
-  take_tags(id);
+  if (!unless_used)
+    take_tags(id);
+  else if (std::ranges::any_of(programmed_.at(id).order.path.hops, &path_hop::vlan))
+    resting_[id] = clock().now() + tag_patience;
   if (is_idle(id, counted))
     settings_.accounts->release(id, counted);
   used_lately_[id / 2 % used_lately_.size()].reset();
@@ -282,12 +313,14 @@ void switch_agent::unprogram(model::path_id id, const counters& counted, bool un
 }
 
 bool switch_agent::program(const model::service_path& path) {
-  for (const auto& name : path.instances)
-    if (const auto arms = local_.find(name); arms != local_.end() && !give_tag(path.id, name, arms->second)) {
-      if (programmed_.contains(path.id)) // it leads to an edge that sends it back
-        unprogram(path.id, southbound_.statistics());
+  for (const auto& name : path.instances) {
+    const auto arms = local_.find(name);
+    const auto found = arms == local_.end() ? room::now : give_tag(path.id, name, arms->second);
+    if (found == room::none && programmed_.contains(path.id)) // it leads to an edge that sends it back
+      unprogram(path.id, southbound_.statistics());
+    if (found != room::now)
       return false;
-    }
+  }
   auto compiled = compile_path(path, instances_, local_, settings_.node, rewriting_);
   if (!compiled)
     return false;

@@ -317,6 +317,20 @@ TEST_CASE("paths that no flow is on do not keep the VLANs of a crowded function 
   CHECK(world.path(1000) == names{"fw-2"});
 }
 
+TEST_CASE("a path that was given up goes, however few there are") {
+  mano_world world;
+  auto settings = two_firewalls();
+  settings.paths.pause = 10s;
+  settings.classes[0].rewrites = true;
+  (void)world.add_mano("a", settings);
+  world.pass(5s);
+  world.put_path(2, {std::string{given_up}});
+  world.put_path(4, {"fw-1"});
+  world.pass(15s);
+  CHECK(world.path(2).empty());
+  CHECK(world.path(4) == names{"fw-1"});
+}
+
 TEST_CASE("a class is scaled out when its edges ask for it, and in after it") {
   mano_world world;
   auto settings = two_firewalls();

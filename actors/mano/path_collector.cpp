@@ -20,8 +20,9 @@ void path_collector::look(time_point now, const published_paths& paths, const st
   std::erase_if(across, [](const auto& each) { return each.second < path_crossings::many; });
   known_.clear();
   for (const auto& [key, path] : paths)
-    if (paths.size() > settings_.paths_kept ||
-        std::ranges::any_of(path.instances, [&](const auto& name) { return across.contains(name); }))
+    if (paths.size() > settings_.paths_kept || std::ranges::any_of(path.instances, [&](const auto& name) {
+          return across.contains(name) || name == given_up;
+        }))
       known_.emplace_hint(known_.end(), key, path.version);
   if (known_.empty())
     return;

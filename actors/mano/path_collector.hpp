@@ -2,9 +2,9 @@
 // Ends paths that no flow is on any more. Chains are chosen among thousands, and each that was ever taken has its row
 // in `paths`, which every edge reads and re-steers for as long as it is there.
 //
-// A row goes when there are many of them, in all or across an instance that rewrites, and two complete reads of `flows`
-// with a pause between them found nobody on it. An edge that puts a flow on it just then puts the row back
-// (service_module), and its switch keeps the path meanwhile (switch_agent).
+// A row goes when there are many of them, in all or across an instance that rewrites, or it was given up, and two
+// complete reads of `flows` with a pause between them found nobody on it. An edge that puts a flow on it just then puts
+// the row back (service_module), and its switch keeps the path meanwhile (switch_agent).
 //
 // Threading: part of an actor, whose handler() runs the callbacks. Cost: a read of table `flows`, a page after the
 // other.

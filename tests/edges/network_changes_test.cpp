@@ -1,4 +1,5 @@
-// An operator changes a class, or has nodes read a changed cluster file (docs/cluster-file.md, "Changing it").
+// An operator changes a class, or has nodes read a changed cluster file (docs/cluster-file.md, "Changing it"); or an
+// instance fails where that takes more than a story is likely to draw.
 
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
@@ -318,4 +319,35 @@ TEST_CASE("an edge dies and leaves the file: what was made there for scale ends,
   CHECK(at_c().empty());
   CHECK(it.cluster.state_of("m", "mano")["ready"] == "true");
   it.check_all_are_answered();
+}
+
+TEST_CASE("a NAT takes over the connections of another one, though it has no VLANs for the paths of both") {
+  std::string instances = "  - {name: nat-1, class: nat, node: dc}\n  - {name: nat-2, class: nat, node: b}\n";
+  for (int i = 3; i <= 90; ++i)
+    instances += fmt::format("  - {{name: fw-{}, class: fw, node: {}}}\n", i, i % 2 == 0 ? "a" : "net");
+  changing_network it{{{"capacity: 256", "capacity: 4096"},
+                       {"{name: ids, setup: ['true']}", "{name: nat, setup: ['true'], rewrites: true}"},
+                       {"  - {name: ids-1, class: ids, node: dc}\n", instances},
+                       {"[ids, fw], policy: round-robin", "[fw, nat], policy: least-loaded"}}};
+  const bool edges_fail = GENERATE(false, true);
+  for (const auto& [nat, edge] : {std::pair{"nat-1", "dc"}, {"nat-2", "b"}}) {
+    CAPTURE(edges_fail, nat);
+    for (int i = 1; i <= 200; ++i) {
+      it.connect(changing_network::at_home);
+      it.pass(i % 20 == 0 ? 250ms : 0ms);
+    }
+    it.check_all_are_answered();
+    REQUIRE(it.cluster.scan(store::table::paths).value().size() > dataplane::max_path_vlan);
+
+    for (auto& each : it.users.connections)
+      if (each.instances.back() == nat)
+        each.is_excused_until = it.cluster.now() + 6s;
+    edges_fail ? it.cluster.kill(edge) : (void)it.users.stuck.insert(nat);
+    it.pass(4s);
+    it.check_all_are_answered();
+
+    it.users.stuck.clear();
+    it.cluster.start(edge);
+    it.pass(10s);
+  }
 }
