@@ -1,7 +1,7 @@
 #pragma once
 // How a class with more instances than a digest holds is shared out: sorted by load and dealt like cards into hands of
 // at most `layer_width`, so that each hand has the same mean load. An edge sees one hand; which, a hash of its name
-// says.
+// says. Only `consistent` needs them all.
 //
 // Why not the least loaded of all in one digest: then every edge sends every flow of a period to the same 64 instances,
 // whatever its policy. Of 2,000 instances the fullest had 11 times the mean load that way, and 1.3 times with hands

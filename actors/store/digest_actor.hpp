@@ -1,8 +1,8 @@
 #pragma once
 // Condenses table `status` into table `digests`: per VNF class the healthy instances, least loaded first, dealt into
-// hands of at most class_digest::max_candidates (actors/policy/deal.hpp). This is what edges watch, one hand each, so
-// that 10,000 instances do not talk to 1,000 edges. A class with several hands also has a row for each edge with
-// instances of it (actors/edge/near_instances.hpp).
+// hands of at most class_digest::max_candidates (actors/policy/deal.hpp). This is what edges watch, as a rule one hand
+// each, so that 10,000 instances do not talk to 1,000 edges. A class with several hands also has a row for each edge
+// with instances of it (actors/edge/near_instances.hpp).
 //
 // One per store node. Each knows all classes, and compares what table `digests` has with what it should have. The first
 // in the ring's order for a class's key writes about once a second while they differ. The others stand by: one that
