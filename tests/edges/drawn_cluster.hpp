@@ -1,6 +1,7 @@
 #pragma once
 // The cluster of a story, by lot: edges "a" and "b" with subscribers, "dc" with none, "net" before the Internet; a
-// service for TCP and one for UDP.
+// service for TCP and one for UDP. Some have a second tenant, whose hosts are twins of the first one's: they have the
+// same addresses and connections, and a service of their own through the same NATs.
 
 #include "tests/edges/traffic.hpp"
 #include "tests/sim/dice.hpp"
@@ -10,6 +11,10 @@ namespace glocal::edges {
 inline const std::vector<std::string> all_edges{"a", "b", "dc", "net"};
 /// So many of the hosts are at "a" or "b". One more is in the Internet.
 inline constexpr std::size_t roamers = 3;
+/// A host's twin is so far behind it, if there are any.
+inline constexpr std::size_t twins = roamers + 1;
+/// The last one of the file.
+inline const std::string twin_service = "twins";
 /// No story has more at once, but for its crowds.
 inline constexpr std::size_t enough_flows = 1024;
 
@@ -27,6 +32,8 @@ const Value& any(sim::dice& dice, const std::vector<Value>& of) {
 [[nodiscard]] simulated_cluster::tuning draw_tuning(sim::dice& dice, size of);
 /// Of class names.
 [[nodiscard]] std::vector<std::string> draw_chain(sim::dice& dice);
+/// As a Map-Server would write it, of a LISP site with one host.
+[[nodiscard]] model::eid_mapping site_of(const node::cluster_config& config);
 [[nodiscard]] std::vector<host> hosts_of(const node::cluster_config& config);
 
 } // namespace glocal::edges

@@ -69,10 +69,12 @@ void check_connections(story& it) {
     REQUIRE(cluster.now() - each.answered < 2s);
     if (each.may_pass)
       continue;
-    const auto key = model::keys::flow(cluster.config.services.front().tenant, each.tuple);
+    REQUIRE((!each.has_errors || cluster.now() - each.warned < 2s));
+    const auto key =
+        model::keys::flow(it.users.hosts[each.client].tenant, project(cluster.config.flow.key, each.tuple));
     const auto row = cluster.execute(store::get_op{store::table::flows, key}).value().found;
     REQUIRE(row);
-    const auto& edge = it.users.hosts[each.client].edge;
+    const auto& edge = it.users.edge_of(each);
     const auto record = model::decode<model::flow_record>(row->value).value();
     REQUIRE(record.initiator == edge);
     REQUIRE(row->lease == cluster.lease_of(edge));
@@ -188,6 +190,8 @@ void check_places(simulated_cluster& cluster) {
     REQUIRE(row.rloc == rloc_of(row.node));
   std::set<std::string> mapped, attached;
   for (const auto& row : rows_of<model::eid_mapping>(cluster, store::table::mappings)) {
+    if (row.registration)
+      continue;
     REQUIRE(row.rloc == rloc_of(row.node));
     if (row.attachment.empty())
       mapped.insert(to_string(row.eid) + " at " + row.node);

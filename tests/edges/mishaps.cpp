@@ -346,13 +346,13 @@ void story::give_chain(model::service& to) {
 }
 
 void story::change_service() {
-  edit<model::service>(store::table::catalogue, model::keys::service(any(dice_, cluster.config.services).name),
+  edit<model::service>(store::table::catalogue, model::keys::service(any_service().name),
                        [&](auto& row) { give_chain(row); });
 }
 
 /// It takes the new flows of another one, for as long as it is there.
 void story::add_or_remove_service() {
-  auto more = any(dice_, cluster.config.services);
+  auto more = any_service();
   const auto key = model::keys::service("more-" + more.name);
   if (dice_.chance(0.5)) {
     tell("{} goes", key);
@@ -368,7 +368,7 @@ void story::add_or_remove_service() {
 
 /// Its flows go on, and new ones pass.
 void story::remove_service() {
-  const auto& name = any(dice_, cluster.config.services).name;
+  const auto& name = any_service().name;
   tell("service {} goes", name);
   removed_.insert(name);
   put_out(rules_of(name));

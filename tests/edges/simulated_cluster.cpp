@@ -10,6 +10,7 @@
 #include "base/hash.hpp"
 #include "dataplane/switch/lcore_group.hpp"
 #include "dataplane/switch/lcore_share.hpp"
+#include "dataplane/wire/testing/packet_builder.hpp"
 #include "node/edge_actors.hpp"
 #include "node/mano_node.hpp"
 
@@ -398,8 +399,8 @@ void simulated_cluster::settle() {
   }
 }
 
-void simulated_cluster::send(const std::string& edge, bytes frame) {
-  wires_.push_back({&machines.at(edge), "hosts", std::move(frame)});
+void simulated_cluster::send(const std::string& edge, const std::string& attachment, bytes frame) {
+  wires_.push_back({&machines.at(edge), attachment, std::move(frame)});
 }
 
 void simulated_cluster::arrive(frame_on_wire one) {
@@ -417,15 +418,22 @@ void simulated_cluster::arrive(frame_on_wire one) {
   carry(*one.to);
 }
 
-void simulated_cluster::carry_in_underlay(const machine& from, const ip_address& destination, const bytes& frame) {
+void simulated_cluster::send_in_underlay(const bytes& frame) {
+  carry_in_underlay(nullptr, dataplane::testing::parsed(frame).tuple.destination, frame);
+}
+
+void simulated_cluster::carry_in_underlay(const machine* from, const ip_address& destination, const bytes& frame) {
+  const auto on_wires = wires_.size();
   for (auto& [name, to] : machines)
     if (to.edge && !to.unplugged.contains(destination))
       for (const auto& [id, port] : to.edge->ports()) {
         if (port.is_arm()) // they are behind all others, and may be hundreds
           break;
         if (port.kind == port_kind::underlay && port.addresses.front().address == destination)
-          wires_.push_back({&to, port.name, frame, now() + (from.delay ? from.delay() : 0ms)});
+          wires_.push_back({&to, port.name, frame, now() + (from != nullptr && from->delay ? from->delay() : 0ms)});
       }
+  if (from != nullptr && wires_.size() == on_wires)
+    around_.receive_in_underlay(frame);
 }
 
 /// What its switch has just sent.
@@ -442,10 +450,9 @@ void simulated_cluster::carry(machine& from) {
       if (auto answer = node::imagined_advertisement(pool_, sent))
         wires_.push_back({&from, port->name, std::move(*answer)});
     } else if (port->kind == port_kind::attachment) {
-      if (port->name == "hosts")
-        around_.receive(from.config->name, sent.frame);
+      around_.receive(from.config->name, port->name, sent.frame);
     } else if (port->kind == port_kind::underlay) {
-      carry_in_underlay(from, parsed.tuple.destination, sent.frame);
+      carry_in_underlay(&from, parsed.tuple.destination, sent.frame);
     } else if (const auto* function = from.edge->function_at(*port)) {
       if (auto back = around_.cross(*function, std::move(sent.frame)); !back.empty())
         wires_.push_back(

@@ -53,7 +53,9 @@ public:
   struct surroundings {
     virtual ~surroundings() = default;
     /// A frame has left an edge by an attachment.
-    virtual void receive(const std::string& edge, const bytes& frame) = 0;
+    virtual void receive(const std::string& edge, const std::string& attachment, const bytes& frame) = 0;
+    /// A frame in the underlay is for none of the edges.
+    virtual void receive_in_underlay(const bytes& frame) = 0;
     /// What a function gives back at its other arm; nothing when it is empty.
     [[nodiscard]] virtual bytes cross(const lasting_functions::function& function, bytes frame) = 0;
   };
@@ -100,8 +102,10 @@ public:
   void reload(const std::string& name, node::cluster_config file);
   /// Of an edge that is down: it will start cold.
   void lose_flow_file(const std::string& edge) const;
-  /// From a host at the edge's attachment `hosts`.
-  void send(const std::string& edge, bytes frame);
+  /// From a host.
+  void send(const std::string& edge, const std::string& attachment, bytes frame);
+  /// From somebody who is no edge.
+  void send_in_underlay(const bytes& frame);
   void pass(std::chrono::milliseconds span);
   [[nodiscard]] std::chrono::milliseconds now() const;
 
@@ -133,7 +137,8 @@ private:
   void settle();
   void arrive(frame_on_wire one);
   void carry(machine& from);
-  void carry_in_underlay(const machine& from, const ip_address& destination, const bytes& frame);
+  /// @param from null: no edge.
+  void carry_in_underlay(const machine* from, const ip_address& destination, const bytes& frame);
 
   const tuning tuned_;
   surroundings& around_;

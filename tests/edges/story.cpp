@@ -43,7 +43,20 @@ story::story(std::uint64_t seed, size of)
   distance_ = any<milliseconds>(geography, {0ms, 0ms, 0ms, 10ms, 40ms, 80ms});
   tell("nodes are {} ms apart, one way", distance_.count());
   lay_network();
-  pass(8s);
+  pass(7s);
+  if (!has_three_tuples() && dice_.chance(0.4))
+    add_site();
+  pass(1s);
+}
+
+void story::add_site() {
+  const auto site = site_of(cluster.config);
+  tell("{} is in a LISP site", to_string(site.eid));
+  const auto key = model::keys::mapping(site.tenant, site.eid);
+  while (!cluster.execute(store::put_op{store::table::mappings, key, model::encode(site), 0}))
+    pass(between_questions);
+  users.site_rloc = site.rloc;
+  users.hosts.push_back({to_string(site.eid.address), in_site, "hosts", site.tenant});
 }
 
 void story::lay_network() {
@@ -97,17 +110,43 @@ void story::pass(milliseconds span) {
   }
 }
 
-void story::begin_connection() {
-  const auto& service = any(dice_, cluster.config.services);
+const model::service& story::any_service() {
+  return cluster.config.services[dice_.below(2)];
+}
+
+bool story::has_three_tuples() const {
+  return cluster.config.flow.key == dataplane::flow_projection::three_tuple;
+}
+
+void story::begin_connection(bool is_brief) {
+  const auto& service = any_service();
   connection made{.client = dice_.below(roamers), .server = roamers, .service = service.name};
   if (dice_.chance(0.3))
     made.server = (made.client + 1) % roamers;
+  const bool is_with_site = users.hosts.back().edge == in_site && dice_.chance(0.4);
+  if (is_with_site)
+    (dice_.chance(0.6) ? made.client : made.server) = users.hosts.size() - 1;
   made.tuple.protocol = service.matches.front().protocol.value();
   made.tuple.source = parse_ip(users.hosts[made.client].address).value();
   made.tuple.destination = parse_ip(users.hosts[made.server].address).value();
   made.tuple.source_port = static_cast<std::uint16_t>(1000 + users.connections.size());
   made.tuple.destination_port = 80;
-  tell("{} begins", to_string(made.tuple));
+  made.is_in_pieces = made.tuple.protocol == ip_protocol::udp && dice_.chance(0.3);
+  made.has_errors = dice_.chance(0.2);
+  made.is_brief = is_brief;
+  made.may_pass = has_three_tuples() && std::ranges::any_of(users.connections, [&](const connection& other) {
+                    return other.may_pass && other.client == made.client && other.server == made.server &&
+                           other.service == made.service;
+                  });
+  tell("{} begins{}{}", to_string(made.tuple), made.is_in_pieces ? ", in fragments" : "",
+       made.has_errors ? ", with errors" : "");
+  users.connections.push_back(made);
+  if (is_with_site || !users.services.contains(twin_service) || !dice_.chance(0.3))
+    return;
+  tell("so does its twin");
+  made.client += twins;
+  made.server += twins;
+  made.service = twin_service;
   users.connections.push_back(std::move(made));
 }
 
@@ -125,6 +164,8 @@ void story::change_traffic() {
           .server = it.server,
           .tuple = it.tuple,
           .service = it.service,
+          .is_in_pieces = it.is_in_pieces,
+          .has_errors = it.has_errors,
           .may_pass = it.may_pass}; // the entries of a tuple that passes see no end of a connection
   }
   if (it.is != connection::phase::open)
@@ -141,10 +182,8 @@ void story::change_traffic() {
 }
 
 void story::begin_crowd() {
-  for (int i = 0; i < 200; ++i) {
-    begin_connection();
-    users.connections.back().is_brief = dice_.chance(0.98);
-  }
+  for (int i = 0; i < 200; ++i)
+    begin_connection(dice_.chance(0.98));
 }
 
 /// Connections may get other instances only for the reasons that the documents name.
@@ -153,13 +192,14 @@ void story::excuse() {
     if (it.is_brief && it.is == connection::phase::over)
       continue;
     const auto& flow = cluster.config.flow;
-    const auto timeout = it.tuple.protocol == ip_protocol::tcp ? flow.established_timeout : flow.idle_timeout;
+    const auto timeout =
+        it.tuple.protocol == ip_protocol::tcp && !has_three_tuples() ? flow.established_timeout : flow.idle_timeout;
     const bool fails_open = users.services.at(it.service).front().on_store_loss == model::fallback::pass;
     it.may_pass |= is_out(rules_of(it.service)) || (fails_open && is_out(rows));
     if (it.roamed && it.answered > *it.roamed + 1s && !is_out(rows))
       it.roamed.reset();
     if (forgets_flows() || cluster.now() - it.answered > timeout - 1s || (it.roamed && is_out(rows)) ||
-        is_out(flows_of(users.hosts[it.client].edge)) || std::ranges::any_of(it.instances, users.is_lost))
+        is_out(flows_of(users.edge_of(it))) || std::ranges::any_of(it.instances, users.is_lost))
       it.is_excused_until = cluster.now() + between_questions;
   }
 }

@@ -18,7 +18,7 @@ public:
   void step();
   void mend();
   void pass(std::chrono::milliseconds span);
-  void begin_connection();
+  void begin_connection(bool is_brief = false);
   /// Flows are given up for want of room, or after a while whatever comes.
   [[nodiscard]] bool forgets_flows() const;
 
@@ -32,6 +32,8 @@ private:
   void tell(fmt::format_string<Values...> what, Values&&... values) const {
     spdlog::debug("{} ms: {}", cluster.now().count(), fmt::format(what, std::forward<Values>(values)...));
   }
+  [[nodiscard]] bool has_three_tuples() const;
+  void add_site();
   void change_traffic();
   void begin_crowd();
   /// Messages between nodes take `distance_`, and none is lost.
@@ -46,6 +48,8 @@ private:
   template <class Value, class Edit>
   void edit(store::table table, const std::string& key, Edit change);
 
+  /// Of the first tenant.
+  [[nodiscard]] const model::service& any_service();
   [[nodiscard]] const std::string& any_store();
   /// Empty while it is not there.
   [[nodiscard]] std::pair<std::string, caf::actor> any_actor(const std::string& node);

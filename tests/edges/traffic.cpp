@@ -15,12 +15,43 @@ namespace {
 
 constexpr std::string_view payload_mark = "packet ";
 
-/// Nothing of the edges' own checks.
-std::optional<std::size_t> number_of(const bytes& frame, const dataplane::parsed_packet& parsed) {
-  const std::string payload{reinterpret_cast<const char*>(frame.data()) + parsed.payload_offset, parsed.payload_length};
-  if (parsed.is_icmp() || !payload.starts_with(payload_mark))
-    return std::nullopt;
-  return std::stoul(payload.substr(payload_mark.size()));
+constexpr std::size_t macs_bytes = 12, lisp_bytes = 8;
+constexpr std::uint16_t lisp_port = 4341;
+/// In eights, as fragments are cut.
+constexpr std::size_t payload_bytes = 24;
+
+std::string payload_of(std::size_t number) {
+  return fmt::format("{}{:<{}}", payload_mark, number, payload_bytes - payload_mark.size());
+}
+
+bytes build(const five_tuple& tuple, std::uint8_t flags, const std::string& payload) {
+  dataplane::testing::packet_builder out;
+  out.ip(to_string(tuple.source), to_string(tuple.destination));
+  if (tuple.protocol == ip_protocol::tcp)
+    out.tcp(tuple.source_port, tuple.destination_port, flags);
+  else
+    out.udp(tuple.source_port, tuple.destination_port);
+  return out.payload(payload).build();
+}
+
+/// "Packet too big", from the frame's destination.
+bytes error_about(const bytes& frame) {
+  const auto tuple = dataplane::testing::parsed(frame).tuple;
+  const bool is_v4 = tuple.source.is_v4();
+  auto message = dataplane::testing::from_hex(is_v4 ? "03 04 0000 0000 0500" : "02 00 0000 0000 0500");
+  message.insert(message.end(), frame.begin() + dataplane::ethernet_header_bytes, frame.end());
+  return dataplane::testing::packet_builder{}
+      .ip(to_string(tuple.destination), to_string(tuple.source))
+      .raw(is_v4 ? ip_protocol::icmp : ip_protocol::icmp6, std::move(message))
+      .build();
+}
+
+bytes tagged(bytes frame, std::uint16_t vlan) {
+  if (vlan != 0) {
+    const auto tag = dataplane::testing::from_hex(fmt::format("8100 {:04x}", vlan));
+    frame.insert(frame.begin() + macs_bytes, tag.begin(), tag.end());
+  }
+  return frame;
 }
 
 } // namespace
@@ -57,35 +88,87 @@ std::set<std::vector<std::string>> traffic::chains_of(const connection& it) cons
 
 void traffic::announce(const host& who) const {
   const auto* const nobody = parse_ip(who.address)->is_v4() ? "192.0.2.1" : "2001:db8:192::1";
-  cluster->send(who.edge, dataplane::testing::packet_builder{}.ip(who.address, nobody).udp(9, 9).build());
+  cluster->send(who.edge, who.attachment,
+                dataplane::testing::packet_builder{}.ip(who.address, nobody).udp(9, 9).build());
 }
 
-void traffic::send(const packet& what) {
-  packets_.push_back(what);
+void traffic::send(packet what) {
   const auto& of = connections[what.connection];
-  const auto& client = hosts[of.client];
-  cluster->send(what.is_of_client ? client.edge : hosts[of.server].edge,
-                frame_of(packets_.size() - 1, what.is_of_client ? client.address : of.source));
+  const auto first = packets_.size();
+  if (of.is_in_pieces && what.is == form::whole) {
+    what.is = form::first_piece;
+    packets_.push_back(what);
+    what.is = form::last_piece;
+  }
+  packets_.push_back(what);
+  const auto& from = hosts[what.is_of_client ? of.client : of.server];
+  const bool is_overtaken = first % 3 == 0;
+  for (auto i = first; i < packets_.size(); ++i) {
+    auto frame =
+        frame_of(is_overtaken ? first + packets_.size() - 1 - i : i, what.is_of_client ? from.address : of.source);
+    from.edge == in_site ? send_from_site(what, frame) : cluster->send(from.edge, from.attachment, std::move(frame));
+  }
 }
 
-bytes traffic::frame_of(std::size_t number, const std::string& client_address, std::uint16_t vlan) const {
+/// What is for a NAT's address goes to the edge that it came from (docs/descriptors.md, "Functions that rewrite").
+void traffic::send_from_site(const packet& what, const bytes& frame) {
+  const auto& of = connections[what.connection];
+  const auto& to = hosts[what.is_of_client ? of.server : of.client];
+  const auto rloc = what.is_of_client || of.source == to.address
+                        ? cluster->machines.at(to.edge).config->underlay->rloc.address
+                        : of.gleaned;
+  auto inside = dataplane::testing::from_hex(fmt::format("08 000000 {:06x} 00", to.tenant)); // RFC 9300 section 5.3
+  inside.insert(inside.end(), frame.begin() + dataplane::ethernet_header_bytes, frame.end());
+  cluster->send_in_underlay(dataplane::testing::packet_builder{}
+                                .ip(to_string(site_rloc), to_string(rloc))
+                                .udp(lisp_port, lisp_port)
+                                .payload(std::move(inside))
+                                .build());
+}
+
+void traffic::receive_in_underlay(const bytes& frame) {
+  const auto outer = dataplane::testing::parsed(frame);
+  if (outer.tuple.destination != site_rloc || outer.tuple.destination_port != lisp_port)
+    return;
+  const auto inside = byte_view{frame}.subspan(outer.payload_offset + lisp_bytes);
+  auto inner = dataplane::testing::from_hex(std::to_integer<int>(inside[0]) >> 4 == 4 ? "0800" : "86dd");
+  inner.insert(inner.begin(), frame.begin(), frame.begin() + macs_bytes);
+  inner.insert(inner.end(), inside.begin(), inside.end());
+  if (const auto number = number_of(inner, dataplane::testing::parsed(inner)))
+    connections[packets_[*number].connection].gleaned = outer.tuple.source;
+  receive(in_site, "hosts", inner);
+}
+
+const std::string& traffic::edge_of(const connection& it) const {
+  return hosts[hosts[it.client].edge == in_site ? it.server : it.client].edge;
+}
+
+bytes traffic::frame_of(std::size_t number, const std::string& client_address) const {
   const auto& what = packets_[number];
   auto tuple = connections[what.connection].tuple;
   tuple.source = parse_ip(client_address).value();
   if (!what.is_of_client)
     tuple = tuple.reversed();
-  dataplane::testing::packet_builder out;
-  out.ip(to_string(tuple.source), to_string(tuple.destination));
-  if (vlan != 0)
-    out.vlan(vlan);
-  if (tuple.protocol == ip_protocol::tcp)
-    out.tcp(tuple.source_port, tuple.destination_port, what.flags);
-  else
-    out.udp(tuple.source_port, tuple.destination_port);
-  return out.payload(std::string{payload_mark} + std::to_string(number)).build();
+  if (what.is == form::whole)
+    return build(tuple, what.flags, payload_of(number));
+  if (what.is == form::error)
+    return error_about(build(tuple.reversed(), what.flags, payload_of(number)));
+  const auto first = what.is == form::first_piece ? number : number - 1;
+  const auto whole = build(tuple, what.flags, payload_of(first) + payload_of(first + 1));
+  const auto cut = dataplane::udp_header_bytes + payload_bytes;
+  return dataplane::testing::fragment_of(whole, static_cast<std::uint32_t>(first), (number - first) * cut, cut);
 }
 
-/// A function that rewrites is a NAT, and has an address of its own by the number in its name.
+std::optional<std::size_t> traffic::number_of(const bytes& frame, const dataplane::parsed_packet& parsed) const {
+  const std::string_view all{reinterpret_cast<const char*>(frame.data()), parsed.l3_offset + parsed.ip_total_length};
+  const auto payload = all.substr(all.size() - std::min(all.size(), payload_bytes));
+  if (!payload.starts_with(payload_mark))
+    return std::nullopt;
+  const auto number = std::stoul(std::string{payload.substr(payload_mark.size())});
+  return parsed.is_icmp() == (packets_.at(number).is == form::error) ? std::optional{number} : std::nullopt;
+}
+
+/// A NAT has an address of its own by the number in its name. Others that may rewrite change nothing.
 bytes traffic::cross(const lasting_functions::function& function, bytes frame) {
   if (stuck.contains(function.instance.name))
     return {};
@@ -97,32 +180,42 @@ bytes traffic::cross(const lasting_functions::function& function, bytes frame) {
   what.crossed.push_back({function.instance.name, function.vnf_class.name,
                           function.vnf_class.stateful ? function.memory : "",
                           function.vnf_class.when_down == model::fallback::pass});
-  if (!function.vnf_class.rewrites)
+  if (!function.vnf_class.rewrites || function.vnf_class.name != "nat")
     return frame;
   const auto& name = function.instance.name;
   const auto outside =
       (parsed.tuple.source.is_v4() ? "198.51.100." : "2001:db8:198::") + name.substr(name.rfind('-') + 1);
   if (what.is_of_client)
-    return frame_of(*number, outside, parsed.vlan);
+    return tagged(frame_of(*number, outside), parsed.vlan);
   return to_string(parsed.tuple.destination) == outside
-             ? frame_of(*number, hosts[connections[what.connection].client].address, parsed.vlan)
+             ? tagged(frame_of(*number, hosts[connections[what.connection].client].address), parsed.vlan)
              : bytes{};
 }
 
-void traffic::receive(const std::string& edge, const bytes& frame) {
+void traffic::receive(const std::string& edge, const std::string& attachment, const bytes& frame) {
   const auto parsed = dataplane::testing::parsed(frame);
   const auto number = number_of(frame, parsed);
   if (!number)
     return;
   auto& it = connections[packets_[*number].connection];
   const auto& to = hosts[packets_[*number].is_of_client ? it.server : it.client];
+  if (to.attachment != attachment)
+    return note(packets_[*number], "came to the attachment " + attachment + " of another tenant");
   if (to.edge != edge || to.address != to_string(parsed.tuple.destination))
     return;
   judge(packets_[*number]);
   const auto what = packets_[*number];
+  if (what.is == form::error) {
+    it.warned = cluster->now();
+    return;
+  }
   it.heard = cluster->now();
+  if (what.is != form::whole && !packets_[what.is == form::first_piece ? *number + 1 : *number - 1].has_arrived)
+    return;
   if (what.is_of_client)
     it.source = to_string(parsed.tuple.source);
+  if (!what.is_answer && it.has_errors)
+    send({what.connection, !what.is_of_client, true, what.flags, form::error});
   if (!what.is_answer)
     return send({what.connection, !what.is_of_client, true, static_cast<std::uint8_t>(what.flags | tcp_flag::ack)});
   it.answered = cluster->now();
@@ -135,14 +228,18 @@ void traffic::receive(const std::string& edge, const bytes& frame) {
   }
 }
 
+void traffic::note(const packet& about, const std::string& wrong) {
+  constexpr std::array forms{"a packet", "a first fragment", "a last fragment", "an error"};
+  const auto& it = connections[about.connection];
+  wrongs.push_back(fmt::format("{} ms: {} {} {} in tenant {} {}", cluster->now().count(),
+                               forms.at(static_cast<std::size_t>(about.is)), about.is_of_client ? "of" : "against",
+                               to_string(it.tuple), hosts[it.client].tenant, wrong));
+}
+
 void traffic::judge(packet& arrived) {
   auto& it = connections[arrived.connection];
-  const auto note = [&](const std::string& wrong) {
-    wrongs.push_back(fmt::format("{} ms: a packet {} {} {}", cluster->now().count(),
-                                 arrived.is_of_client ? "of" : "against", to_string(it.tuple), wrong));
-  };
   if (std::exchange(arrived.has_arrived, true))
-    note("came twice");
+    note(arrived, "came twice");
   if (!arrived.is_of_client)
     std::ranges::reverse(arrived.crossed);
   std::vector<std::string> classes;
@@ -174,9 +271,9 @@ void traffic::judge(packet& arrived) {
     return classes == chain || classes == needed;
   };
   if (std::ranges::none_of(chains_of(it), is_taken))
-    note("crossed no chain of its service:" + way);
+    note(arrived, "crossed no chain of its service:" + way);
   if (const auto former = std::exchange(it.way, way); former != way && !is_excused)
-    note("crossed" + way + " in place of" + former);
+    note(arrived, "crossed" + way + " in place of" + former);
 }
 
 } // namespace glocal::edges

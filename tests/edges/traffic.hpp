@@ -1,15 +1,21 @@
 #pragma once
 // Hosts that talk, and the functions between them. Each packet is followed, and what it must never do is
-// noted: reach its host past a class of its chain, or by another instance of a stateful class than those before it.
+// noted: reach its host past a class of its chain, or by another instance of a stateful class than those before it; or
+// reach another tenant.
 
 #include "tests/edges/simulated_cluster.hpp"
 
 namespace glocal::edges {
 
+/// Stands for the edge of a host that is in a LISP site.
+inline const std::string in_site = "site";
+
 struct host {
   std::string address;
   /// Where it is now.
   std::string edge;
+  std::string attachment = "hosts";
+  model::tenant_id tenant = 0;
 };
 
 struct connection {
@@ -17,7 +23,7 @@ struct connection {
 
   /// Among the hosts.
   std::size_t client = 0, server = 0;
-  /// As the client sends it. No two at once have the same source port.
+  /// As the client sends it. No two of a tenant at once have the same source port.
   five_tuple tuple{};
   std::string service;
   phase is = phase::opening;
@@ -26,6 +32,10 @@ struct connection {
   bool is_brief = false;
   /// Who asks, and who only answers.
   bool server_asks = false;
+  /// Each of its packets is two fragments; of UDP only.
+  bool is_in_pieces = false;
+  /// Before each answer comes an ICMP error about the question.
+  bool has_errors = false;
   /// When one of its hosts has roamed, until it is answered there and the store has had time to hear of it.
   std::optional<std::chrono::milliseconds> roamed{};
   /// Until then it may get other instances.
@@ -39,8 +49,10 @@ struct connection {
   std::vector<std::string> instances{};
   /// The client's address as the server sees it.
   std::string source{};
-  /// When a packet last reached its host, and when an answer did.
-  std::chrono::milliseconds heard{0}, answered{0};
+  /// Of a server in the site: the edge that the client's packets come from.
+  ip_address gleaned{};
+  /// When a packet last reached its host, and when an answer did, and an error.
+  std::chrono::milliseconds heard{0}, answered{0}, warned{0};
 };
 
 class traffic final : public simulated_cluster::surroundings {
@@ -49,14 +61,19 @@ public:
   void talk();
   /// Of class names: what it may have been given, by all that its service has been.
   [[nodiscard]] std::set<std::vector<std::string>> chains_of(const connection& it) const;
+  /// Where its row belongs: at its client's edge, or that of the server if the client has none.
+  [[nodiscard]] const std::string& edge_of(const connection& it) const;
   /// A packet of no service, by which its edge finds it.
   void announce(const host& who) const;
 
-  void receive(const std::string& edge, const bytes& frame) override;
+  void receive(const std::string& edge, const std::string& attachment, const bytes& frame) override;
+  void receive_in_underlay(const bytes& frame) override;
   [[nodiscard]] bytes cross(const lasting_functions::function& function, bytes frame) override;
 
   simulated_cluster* cluster = nullptr;
   std::vector<host> hosts;
+  /// Of the xTR of the site, which always knows where hosts are.
+  ip_address site_rloc;
   /// By name, all that each has been, and those that took its traffic.
   std::map<std::string, std::vector<model::service>> services;
   std::vector<connection> connections;
@@ -74,17 +91,24 @@ private:
     std::string memory;
     bool may_be_left_out = false;
   };
+  /// The last piece has the number behind the first one's.
+  enum class form : std::uint8_t { whole, first_piece, last_piece, error };
   struct packet {
     std::size_t connection = 0;
     bool is_of_client = false, is_answer = false;
     std::uint8_t flags = 0;
+    form is = form::whole;
     std::vector<crossing> crossed{};
     bool has_arrived = false;
   };
 
-  void send(const packet& what);
-  [[nodiscard]] bytes frame_of(std::size_t number, const std::string& client_address, std::uint16_t vlan = 0) const;
+  void send(packet what);
+  void send_from_site(const packet& what, const bytes& frame);
+  /// Nothing of what edges send themselves: checks, and errors about packets.
+  [[nodiscard]] std::optional<std::size_t> number_of(const bytes& frame, const dataplane::parsed_packet& parsed) const;
+  [[nodiscard]] bytes frame_of(std::size_t number, const std::string& client_address) const;
   void judge(packet& arrived);
+  void note(const packet& about, const std::string& wrong);
 
   std::vector<packet> packets_;
 };
