@@ -92,9 +92,9 @@ void path_steering::update(const std::string& name, std::optional<model::vnf_ins
       mine != here_.end() && (!instance || has_left(*instance, mine->second.node, mine->second.generation)))
     here_.erase(mine);
   const auto before = instances_.find(name);
-  const bool has_changed =
-      instance ? ended_.erase(name) > 0
-               : before != instances_.end() && !is_stateful(before->second.vnf_class) && ended_.insert(name).second;
+  const bool has_changed = instance ? ended_.erase(name) > 0
+                                    : before != instances_.end() && !is_stateful(before->second.vnf_class) &&
+                                          ended_.emplace(name, before->second.vnf_class).second;
   follow(instances_, name, std::move(instance));
   note_stranded(name);
   if (has_changed)
@@ -206,9 +206,11 @@ bool path_steering::has_tag_to_spare(const std::string& vnf_class, const std::st
 
 const std::string* path_steering::class_at(const model::service_path& path, std::size_t position) const {
   // The service may have been changed under the path: its instances say what they are.
-  const auto class_of = [&](std::size_t i) {
-    const auto instance = instances_.find(path.instances[i]);
-    return instance == instances_.end() ? nullptr : &instance->second.vnf_class;
+  const auto class_of = [&](std::size_t i) -> const std::string* {
+    if (const auto instance = instances_.find(path.instances[i]); instance != instances_.end())
+      return &instance->second.vnf_class;
+    const auto ended = ended_.find(path.instances[i]);
+    return ended == ended_.end() ? nullptr : &ended->second;
   };
   if (const auto* own = class_of(position))
     return own;

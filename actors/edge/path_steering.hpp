@@ -134,9 +134,9 @@ private:
   std::set<model::path_id> used_;
   /// Those of them that lead through such an edge, or have changed since that was last said.
   std::set<model::path_id> stranded_;
-  /// Instances of stateless classes that were seen to end, until their names are used again; and the paths across them
-  /// whose flows have state here.
-  std::set<std::string> ended_;
+  /// Instances of stateless classes that were seen to end, with their classes, until their names are used again; and
+  /// the paths across them whose flows have state here.
+  std::map<std::string, std::string> ended_;
   std::set<model::path_id> orphaned_;
   /// The versions of paths that were to be led past `unreachable_`.
   std::map<model::path_id, std::set<store::revision>> stood_in_;

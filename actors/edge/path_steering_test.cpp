@@ -63,8 +63,8 @@ struct world {
 
 TEST_CASE("a path that was led to a stateless instance as that ended is repaired where its flows have state") {
   world w;
-  const bool has_ended_before = GENERATE(false, true);
-  if (has_ended_before)
+  w.it.update("web", std::optional{model::service{"web", 0, 0, {}, {"fw", "ids"}, {}}}); // paths keep their classes
+  if (GENERATE(false, true))
     w.it.update("opt-2", std::optional<model::vnf_instance>{});
   w.path(2, {"fw-1", "opt-2"});
   w.path(4, {"fw-2", "opt-2"});
