@@ -1,6 +1,6 @@
 // When the chain that was chosen can't have a path, a flow takes the nearest one that has: while the store does not
-// answer, and where a function that rewrites is crowded. That has a VLAN for each path, and flows on a path without
-// one are lost, so the paths of all services across it are counted (docs/descriptors.md, "Functions that rewrite").
+// answer, and where a function that rewrites is crowded. That has a VLAN for each path, and a path without one is
+// given up, so the paths of all services across it are counted (docs/descriptors.md, "Functions that rewrite").
 // Where there could be millions, most chains are not to have one (path_stock.hpp).
 
 #include "actors/edge/service_module.hpp"

@@ -1,5 +1,7 @@
 #include "tests/edges/traffic.hpp"
 
+#include "dataplane/overlay/encapsulation.hpp"
+#include "dataplane/overlay/lisp_header.hpp"
 #include "dataplane/wire/testing/packet_builder.hpp"
 
 #include <spdlog/fmt/fmt.h>
@@ -15,8 +17,7 @@ namespace {
 
 constexpr std::string_view payload_mark = "packet ";
 
-constexpr std::size_t macs_bytes = 12, lisp_bytes = 8;
-constexpr std::uint16_t lisp_port = 4341;
+constexpr std::size_t macs_bytes = 12;
 /// In eights, as fragments are cut.
 constexpr std::size_t payload_bytes = 24;
 
@@ -121,16 +122,16 @@ void traffic::send_from_site(const packet& what, const bytes& frame) {
   inside.insert(inside.end(), frame.begin() + dataplane::ethernet_header_bytes, frame.end());
   cluster->send_in_underlay(dataplane::testing::packet_builder{}
                                 .ip(to_string(site_rloc), to_string(rloc))
-                                .udp(lisp_port, lisp_port)
+                                .udp(dataplane::lisp_data_port, dataplane::lisp_data_port)
                                 .payload(std::move(inside))
                                 .build());
 }
 
 void traffic::receive_in_underlay(const bytes& frame) {
   const auto outer = dataplane::testing::parsed(frame);
-  if (outer.tuple.destination != site_rloc || outer.tuple.destination_port != lisp_port)
+  if (outer.tuple.destination != site_rloc || outer.tuple.destination_port != dataplane::lisp_data_port)
     return;
-  const auto inside = byte_view{frame}.subspan(outer.payload_offset + lisp_bytes);
+  const auto inside = byte_view{frame}.subspan(outer.payload_offset + dataplane::lisp_header_bytes);
   auto inner = dataplane::testing::from_hex(std::to_integer<int>(inside[0]) >> 4 == 4 ? "0800" : "86dd");
   inner.insert(inner.begin(), frame.begin(), frame.begin() + macs_bytes);
   inner.insert(inner.end(), inside.begin(), inside.end());
