@@ -24,6 +24,10 @@ struct store_client::lease_call {
   bool ended = false, is_settled = false;
   std::optional<store_error> fault;
   store::timestamp sent, deadline;
+
+  [[nodiscard]] bool renews_by_grant() const noexcept {
+    return asked.action == store::lease_action::renew && action == store::lease_action::grant;
+  }
 };
 
 caf::response_promise store_client::lease(const messages::lease& request) {
@@ -70,6 +74,9 @@ bool store_client::fresh(store::lease_id lease) const {
 void store_client::ask_lease(const std::shared_ptr<lease_call>& lease, std::size_t node) {
   if (lease->is_settled)
     return;
+  // Nodes would grant it anew, and if its owner has ceased to wait, the next renewal would find nothing amiss.
+  if (lease->renews_by_grant() && !fresh(lease->asked.id))
+    return settle(*lease);
   ask(
       node, frame_kind::lease_request, store::encode(store::lease_request{lease->asked.id, lease->ttl, lease->action}),
       lease->deadline,
@@ -115,8 +122,7 @@ void store_client::settle(lease_call& lease) {
   lease.is_settled = true;
   const auto id = lease.asked.id;
   // Answered too late: it may have ended on the way, and nodes would then have granted it anew, without its rows.
-  lease.ended |=
-      lease.asked.action == store::lease_action::renew && lease.action == store::lease_action::grant && !fresh(id);
+  lease.ended |= lease.renews_by_grant() && !fresh(id);
   store::lease_reply reply;
   if (lease.ended)
     reply = unexpected{store_error::no_such_lease};

@@ -51,7 +51,8 @@ struct large_cluster : store_cluster {
     });
   }
 
-  remote_store writer{sim.own(sim.system().spawn<store_user>("writer", add_client(sim.node("e2"))))};
+  caf::actor writers_client = add_client(sim.node("e2"));
+  remote_store writer{sim.own(sim.system().spawn<store_user>("writer", writers_client))};
 };
 
 } // namespace
@@ -307,6 +308,24 @@ TEST_CASE_METHOD(large_cluster, "a renewal that was on its way when its lease en
   writer.renew_lease(7, [&](const auto& done) { said = done ? std::nullopt : std::optional{done.error()}; });
   sim.advance(1s);
   REQUIRE(value(table::flows, keys[0]).empty());
+  CHECK(said == store::store_error::no_such_lease);
+}
+
+// Found by scripts/sim-edges: an edge never heard that its rows were gone.
+TEST_CASE_METHOD(large_cluster, "a renewal that nobody waits for any more does not bring back a lease that has ended") {
+  writer.grant_lease(7, 2s, [](auto) {});
+  sim.run();
+  sim.network().partition({{"e2"}, {"s1", "s2", "s3"}});
+  writer.renew_lease(7, [](auto) {});
+  sim.run();
+  sim.hold_back(writers_client.id());
+  sim.network().heal();
+  sim.advance(20s);
+  sim.release_all();
+  sim.advance(100ms);
+  std::optional<store::store_error> said;
+  writer.renew_lease(7, [&](const auto& done) { said = done ? std::nullopt : std::optional{done.error()}; });
+  sim.advance(1s);
   CHECK(said == store::store_error::no_such_lease);
 }
 
