@@ -35,6 +35,11 @@ struct StateRequest {
   input @2 :Data;
 }
 
+struct InstancesInUse {
+  # To an edge's path keeper: which of these do flows of its own cross? And its answer.
+  instances @0 :List(Text);
+}
+
 struct LifecycleReply {
   union {
     # Where the instance can be reached: the hosting edge's RLOC.

@@ -1,6 +1,6 @@
 glocal_library(glocal_actors_edge
   SOURCES all_hands.cpp chain_chooser.cpp driver_calls.cpp edge_controller.cpp edge_view.cpp eid_view.cpp flow_eraser.cpp flow_memory.cpp instance_mover.cpp link_prober.cpp link_targets.cpp near_instances.cpp outdated_rows.cpp path_accounts.cpp path_keeper.cpp path_steering.cpp path_stock.cpp path_tags.cpp relocation.cpp rule_compiler.cpp scale_requests.cpp scaler.cpp seen_hands.cpp service_module.cpp
-          service_module_chains.cpp service_module_provisional.cpp service_module_trace.cpp switch_agent.cpp switch_agent_eids.cpp switch_agent_paths.cpp switch_agent_services.cpp switch_agent_trace.cpp trace_book.cpp trace_steps.cpp vnf_host.cpp vnf_monitor.cpp xtr_actor.cpp
+          service_module_chains.cpp service_module_provisional.cpp service_module_trace.cpp switch_agent.cpp switch_agent_eids.cpp switch_agent_paths.cpp switch_agent_services.cpp switch_agent_tags.cpp switch_agent_trace.cpp trace_book.cpp trace_steps.cpp vnf_host.cpp vnf_monitor.cpp xtr_actor.cpp
   LINKS glocal_map_server glocal_model glocal_policy glocal_store glocal_switch glocal_runtime glocal_actors_store)
 target_precompile_headers(glocal_actors_edge REUSE_FROM glocal_caf_pch)
 

@@ -37,6 +37,12 @@ struct living_world : world {
 
   void add(const std::string& name, caf::actor actor) { e1.directory->add(name, simulation.own(std::move(actor))); }
 
+  /// The switch says that it has done all that it was told.
+  void pass_barriers() {
+    for (const auto id : std::exchange(fast_path.barriers, {}))
+      tell(dataplane::barrier_passed{id});
+  }
+
   void start_host() {
     vnf_host_settings settings;
     settings.node = "e1";
@@ -178,14 +184,15 @@ TEST_CASE("a function that rewrites has room for the paths in use, however many 
     miss.hold = id;
     w.fast_path.events.push_back(miss);
     caf::anon_send(w.e1.directory->find(edge_names::switch_agent("e1")), runtime::wake_atom_v);
-    w.pass(tag_patience + 10ms);
+    w.pass(10ms);
+    w.pass_barriers();
+    w.pass(tag_patience);
     const auto orders = w.fast_path.all<dataplane::set_path>();
     return !orders.empty() && orders.back().path.id == id;
   };
   for (model::path_id id = 2; id <= 2 * (dataplane::max_path_vlan + 10); id += 2)
     REQUIRE(programmed(id));
-  CHECK(std::ranges::count(w.fast_path.all<dataplane::remove_path>(), false, &dataplane::remove_path::unless_used) ==
-        10);
+  CHECK(std::ranges::all_of(w.fast_path.all<dataplane::remove_path>(), &dataplane::remove_path::unless_used));
   for (auto& path : w.fast_path.counters->paths)
     path.flows_here.set(1);
   for (const auto& [id, tag] : w.tags->of("fw-1"))
@@ -225,8 +232,49 @@ TEST_CASE("paths that only seem idle keep their VLANs: the switch had yet to cou
   for (auto& path : w.fast_path.counters->paths)
     path.flows_here.set(1);
   wake();
+  w.pass_barriers();
   w.pass(1s);
   CHECK(w.tags->of("fw-1") == before);
+}
+
+TEST_CASE("a VLAN goes to another path only a while after the switch has ceased to send with it") {
+  living_world w{model::fallback::drop, true};
+  const auto lead = [&](model::path_id id, const std::string& instance) {
+    w.put(store::table::paths, model::keys::path(id), model::encode(model::service_path{id, "web", {instance}}));
+  };
+  const auto ask_for = [&](model::path_id id) {
+    w.tell(dataplane::packet_in{.reason = dataplane::packet_in_reason::path_miss, .spi = id, .hold = id});
+  };
+  for (auto& path : w.fast_path.counters->paths)
+    path.flows_here.set(1);
+  for (model::path_id id = 2; id <= 2 * dataplane::max_path_vlan; id += 2) {
+    lead(id, "fw-1");
+    ask_for(id);
+  }
+  const auto tag = w.tags->of("fw-1").at(2);
+  SECTION("its path is led away") {
+    lead(2, "fw-2");
+  }
+  SECTION("its path has gone") {
+    (void)w.execute(store::erase_op{store::table::paths, model::keys::path(2)});
+    w.pass(lost_path_patience + 10ms);
+  }
+  SECTION("a former agent has led it away") {
+    lead(2, "fw-2");
+    w.pass_barriers(); // which says nothing to the next one
+    caf::anon_send_exit(w.e1.directory->find(edge_names::switch_agent("e1")), caf::exit_reason::kill);
+    w.pass(2s);
+  }
+  constexpr model::path_id next = 0x1000;
+  lead(next, "fw-1");
+  ask_for(next);
+  w.pass(1s); // the switch takes no orders
+  w.pass_barriers();
+  w.pass(tag_patience / 2);
+  CHECK_FALSE(w.tags->of("fw-1").contains(next));
+  w.pass(tag_patience);
+  CHECK(w.tags->of("fw-1").at(next) == tag);
+  CHECK(w.fast_path.all<dataplane::set_path>().back().path.hops.at(0).vlan == tag);
 }
 
 TEST_CASE("what the edge sends to see whether a function works is no load of its") {

@@ -43,31 +43,24 @@ std::vector<rule> rules_by_packet(const std::vector<rule>& rules) {
   return out;
 }
 
-bool arm_ports::admit(model::path_id path) {
+bool arm_ports::admit(model::path_id path, std::uint64_t cooled) {
+  resting.erase(path);
   if (!rewrites || tags.contains(path))
     return true;
   std::bitset<dataplane::max_path_vlan + 1> taken;
   for (const auto& [id, tag] : tags)
-    taken.set(tag);
-  for (const auto tag : cooling)
     taken.set(tag);
   for (std::uint32_t tried = 0; tried < max_path_vlan; ++tried)
     if (const auto tag = static_cast<std::uint16_t>((path / 2 + tried) % max_path_vlan + 1); !taken.test(tag)) {
       tags.emplace(path, tag);
       return true;
     }
-  if (cooling.empty())
+  const auto longest = std::ranges::min_element(resting, {}, [](const auto& each) { return each.second; });
+  if (longest == resting.end() || longest->second > cooled)
     return false;
-  tags.emplace(path, cooling.front());
-  cooling.pop_front();
+  tags.emplace(path, tags.extract(longest->first).mapped());
+  resting.erase(longest);
   return true;
-}
-
-bool arm_ports::release(model::path_id path) {
-  const auto gone = tags.extract(path);
-  if (gone)
-    cooling.push_back(gone.mapped());
-  return !gone.empty();
 }
 
 expected<path_program, unresolved_instance> compile_path(const model::service_path& path,

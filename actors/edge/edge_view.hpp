@@ -8,7 +8,6 @@
 #include "dataplane/switch/path_program.hpp"
 #include "dataplane/switch/southbound.hpp"
 
-#include <deque>
 #include <map>
 #include <set>
 #include <string>
@@ -64,14 +63,14 @@ struct arm_ports {
   /// It rewrites: `tags` says which VLAN each path has at its arms.
   bool rewrites = false;
   model::tags_by_path tags{};
-  /// Those that were taken from paths last, the latest at the back: packets with them may still be in the function.
-  std::deque<std::uint16_t> cooling{};
+  /// Paths that have no more use for theirs, each with the barrier behind the order that took it away from here.
+  std::map<model::path_id, std::uint64_t> resting{};
 
-  /// Gives `path` a tag, if it needs one and has none. False when all are taken. Its id says which is tried first, so
-  /// that the two edges of an instance that moves mostly agree.
-  [[nodiscard]] bool admit(model::path_id path);
-  /// False when it had none.
-  bool release(model::path_id path);
+  /// Gives `path` a tag, if it needs one and has none; false when there is none for it. Its id says which is tried
+  /// first, so that the two edges of an instance that moves mostly agree. When all are taken it gets that of the path
+  /// that has rested longest.
+  /// @param cooled the last barrier before which no packet that is still in the function can have been sent there.
+  [[nodiscard]] bool admit(model::path_id path, std::uint64_t cooled);
 };
 
 /// The instance of a path that can't be placed.

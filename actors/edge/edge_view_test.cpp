@@ -116,27 +116,33 @@ TEST_CASE("each path crosses a function that rewrites with a tag of its own, whi
   auto& arms = local.at("fw-1");
   const model::service_path first{0x10, "web", {"fw-1"}, 7}, second{0x12, "web", {"fw-1"}, 7};
   CHECK_FALSE(compile_path(first, instances, local, "dc1"));
-  REQUIRE((arms.admit(first.id) && arms.admit(second.id) && arms.admit(first.id)));
+  REQUIRE((arms.admit(first.id, 0) && arms.admit(second.id, 0) && arms.admit(first.id, 0)));
   const auto program = compile_path(first, instances, local, "dc1");
   REQUIRE(program);
   CHECK(program->tenant == 7);
   CHECK(program->hops == std::vector{dataplane::path_hop{true, 4, 5, {}, 9}});
   CHECK(compile_path(second, instances, local, "dc1")->hops[0].vlan == 10);
   for (model::path_id id = 0x14; arms.tags.size() < dataplane::max_path_vlan; id += 2)
-    REQUIRE(arms.admit(id));
-  CHECK_FALSE(arms.admit(0x1000));
-  REQUIRE((arms.release(second.id) && arms.release(first.id)));
-  CHECK(arms.admit(0x1000));
+    REQUIRE(arms.admit(id, 0));
+  CHECK_FALSE(arms.admit(0x1000, 0));
+  arms.resting = {{second.id, 5}, {first.id, 6}};
+  CHECK_FALSE(arms.admit(0x1000, 4));
+  CHECK(arms.admit(0x1000, 6));
   CHECK(arms.tags.at(0x1000) == 10);
+  CHECK_FALSE(arms.tags.contains(second.id));
+  REQUIRE(arms.admit(first.id, 6)); // it is wanted again
+  CHECK(arms.tags.at(first.id) == 9);
+  CHECK_FALSE(arms.admit(0x1002, 6));
 }
 
 TEST_CASE("a tag that a path has lost is the last to be given to another") {
   arm_ports arms{4, 5, 0, true};
-  REQUIRE(arms.admit(0x10));
+  REQUIRE(arms.admit(0x10, 0));
   const auto lost = arms.tags.at(0x10);
-  REQUIRE(arms.release(0x10));
-  for (model::path_id id = 0x90; arms.tags.size() < dataplane::max_path_vlan; id += 2) {
-    REQUIRE(arms.admit(id));
-    CHECK((arms.tags.at(id) == lost) == (arms.tags.size() == dataplane::max_path_vlan));
+  arms.resting[0x10] = 0;
+  for (model::path_id id = 0x90; arms.tags.contains(0x10); id += 2) {
+    const bool is_full = arms.tags.size() == dataplane::max_path_vlan;
+    REQUIRE(arms.admit(id, 0));
+    CHECK((arms.tags.at(id) == lost) == is_full);
   }
 }

@@ -39,6 +39,8 @@ public:
       answer(*check);
     else if (const auto* news = std::get_if<dataplane::set_detours>(&order))
       detours = news->ways;
+    else if (const auto* fence = std::get_if<dataplane::barrier>(&order))
+      barriers.push_back(fence->id);
     else
       orders.push_back(std::move(order));
     return {};
@@ -100,6 +102,8 @@ public:
   /// One way, by RLOC; 250 us to the others.
   std::map<ip_address, std::chrono::nanoseconds> delays;
   std::vector<dataplane::detour> detours;
+  /// A test answers them, if it wants VLANs to be given again.
+  std::vector<std::uint64_t> barriers;
   std::vector<dataplane::command> orders;
   std::deque<dataplane::event> events;
   std::deque<dataplane::trace_record> traces;

@@ -1,5 +1,6 @@
 #include "actors/edge/path_keeper.hpp"
 
+#include "actors/edge/vnf_host.hpp"
 #include "actors/edge/watched_value.hpp"
 #include "actors/model/catalogue_keys.hpp"
 #include "actors/model/codec.hpp"
@@ -75,6 +76,9 @@ caf::behavior path_keeper::make_behavior() {
         if (std::ranges::any_of(std::exchange(changed_lately_, {}), has_waited))
           apply(steering_.repairs(), repaired_);
       },
+      [this](runtime::wire_request_atom, const std::string&, const runtime::wire_message& message) {
+        return on_request(message);
+      },
       [this](which_instances) { look_for_missing(); },
       [this](runtime::sweep_atom) { sweep(); },
   }
@@ -133,6 +137,7 @@ void path_keeper::follow_class(const std::string& name, std::optional<model::vnf
 }
 
 void path_keeper::follow_path(const watch_event& event) {
+  paths_live_ |= event.what == watch_event::kind::live;
   const auto id = model::keys::parse_path(event.entry.key);
   if (!id || !is_change(event))
     return;
@@ -214,6 +219,24 @@ void path_keeper::ask_for_instances() {
                                note_error("instances of " + name + ": " + std::string{store::name(done.error())});
                            });
   }
+}
+
+caf::result<runtime::wire_message> path_keeper::on_request(const runtime::wire_message& message) const {
+  auto asked = message.kind == mano_kind::instances_in_use ? model::decode<model::instances_in_use>(message.text())
+                                                           : std::nullopt;
+  if (!asked)
+    return runtime::transport_errc::malformed;
+  std::erase_if(asked->instances, [this](const auto& name) { return !may_have_flows_across(name); });
+  return runtime::make_message(mano_kind::instances_in_use, std::string_view{model::encode(*asked)});
+}
+
+/// Of a path that is counted with others nothing is known, and it is taken for one without.
+bool path_keeper::may_have_flows_across(const std::string& instance) const {
+  return !paths_live_ || counters_.flows_waiting_on_paths.value() > 0 ||
+         std::ranges::any_of(steering_.crossings().of(instance), [this](model::path_id id) {
+           const auto account = settings_.accounts->find(id);
+           return account && counters_.paths[*account].flows_now.value() > 0;
+         });
 }
 
 /// Each class has a digest a second; all of them are decided by the same rates.

@@ -4,7 +4,8 @@
 // watches; who loses adopts what won.
 //
 // Acts for the instances of its own edge, and for any path its edge uses when the edge that should act does not answer.
-// Asks the central MANO for more instances, or fewer, of the classes it has some of (scale_requests.hpp).
+// Asks the central MANO for more instances, or fewer, of the classes it has some of (scale_requests.hpp), and tells
+// it which instances the edge's own flows cross.
 //
 // State: rebuilt from watches after a restart; monitors say again how their instances are.
 
@@ -16,6 +17,7 @@
 #include "actors/store/actor_store.hpp"
 #include "dataplane/switch/counters.hpp"
 #include "runtime/directory.hpp"
+#include "runtime/message.hpp"
 #include "runtime/observed.hpp"
 
 #include <array>
@@ -67,6 +69,8 @@ private:
   void measure_paths();
   [[nodiscard]] double load_of(model::path_id id) const;
   void ask_for_instances();
+  [[nodiscard]] caf::result<runtime::wire_message> on_request(const runtime::wire_message& message) const;
+  [[nodiscard]] bool may_have_flows_across(const std::string& instance) const;
 
   const path_keeper_settings settings_;
   const dataplane::counters& counters_;
@@ -84,7 +88,7 @@ private:
   std::array<std::uint64_t, dataplane::max_path_accounts> packets_{};
   std::array<double, dataplane::max_path_accounts> rates_{};
   std::chrono::steady_clock::time_point measured_;
-  bool stale_ = false, looks_for_missing_ = false;
+  bool paths_live_ = false, stale_ = false, looks_for_missing_ = false;
   std::uint64_t repaired_ = 0, balanced_ = 0, given_up_ = 0, adopted_ = 0, failures_ = 0;
 };
 

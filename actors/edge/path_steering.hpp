@@ -84,6 +84,7 @@ public:
   /// The instances that should be at `node`, and of which it was not said how they have turned.
   [[nodiscard]] std::vector<model::vnf_instance> unheard_of(const std::string& node) const;
   [[nodiscard]] std::size_t paths() const noexcept { return paths_.size(); }
+  [[nodiscard]] const path_crossings& crossings() const noexcept { return crossings_; }
   /// Whether repairs() may have something to say of it.
   [[nodiscard]] bool is_amiss(const model::service_path& path) const;
 

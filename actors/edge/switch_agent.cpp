@@ -66,6 +66,7 @@ switch_agent::switch_agent(caf::actor_config& config, switch_agent_settings sett
       directory_{std::move(directory)}, store_{*this, std::move(store_client), {settings_.decision_deadline}},
       scratch_(events_per_poll), trace_scratch_(events_per_poll) {
   names_.node = settings_.node;
+  next_barrier_ = 1 + static_cast<std::uint64_t>(clock().now().time_since_epoch().count());
   for (const auto& port : settings_.ports)
     names_.ports[port.id] = port.name;
 }
@@ -214,6 +215,10 @@ void switch_agent::handle(std::span<const event> events) {
     }
     if (const auto* host = std::get_if<host_appeared>(&event)) {
       welcome(*host);
+      continue;
+    }
+    if (const auto* passed = std::get_if<barrier_passed>(&event)) {
+      follow_barrier(*passed);
       continue;
     }
     const auto& packet = std::get<packet_in>(event);
@@ -385,6 +390,7 @@ void switch_agent::refresh() {
     awaited.push_back(id);
   for (const auto id : awaited)
     advance(id);
+  submit_barrier();
 }
 
 caf::result<void> switch_agent::open(const open_instance& instance) {

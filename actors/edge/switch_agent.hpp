@@ -79,7 +79,7 @@ struct switch_agent_settings {
 inline constexpr std::chrono::seconds trace_reader_patience{5};
 /// A path that is gone from the store may still have flows, and who knows of them puts it back.
 inline constexpr std::chrono::seconds lost_path_patience{2};
-/// A path that seemed idle keeps its VLANs for so long: flows may have been on their way, and packets in the function.
+/// A VLAN is its path's for so long after the switch has ceased to send with it: packets may be in the function.
 inline constexpr std::chrono::milliseconds tag_patience{100};
 /// How often it looks for paths that no flow uses any more, while there are many.
 inline constexpr std::chrono::seconds idle_path_look{5};
@@ -135,10 +135,6 @@ private:
   // Paths: from an id to a program in the switch.
   [[nodiscard]] path_wait* wait_for_path(model::path_id id);
   void install(const dataplane::install_flow& order);
-  enum class room : std::uint8_t { now, soon, none };
-  [[nodiscard]] room give_tag(model::path_id id, const std::string& instance, arm_ports& arms);
-  [[nodiscard]] room make_room(const arm_ports& arms);
-  void take_tags(model::path_id id, const std::vector<std::string>& but_at = {});
   void unprogram(model::path_id id, const dataplane::counters& counted, bool unless_used = false);
   [[nodiscard]] bool is_idle(model::path_id id, const dataplane::counters& counted) const;
   void forget_idle_paths();
@@ -153,6 +149,16 @@ private:
   void fetch_instances(model::path_id id, const std::vector<std::string>& names);
   void give_up(model::path_id id, dataplane::drop_reason reason);
   [[nodiscard]] bool program(const model::service_path& path);
+
+  // switch_agent_tags.cpp
+  enum class room : std::uint8_t { now, soon, none };
+  [[nodiscard]] room give_tag(model::path_id id, const std::string& instance, arm_ports& arms);
+  void make_room(const std::string& instance, const arm_ports& arms);
+  void rest_tags(model::path_id id, const std::vector<std::string>& but_at = {});
+  void reclaim_tags(model::path_id id);
+  void submit_barrier();
+  void follow_barrier(const dataplane::barrier_passed& passed);
+  [[nodiscard]] std::uint64_t cooled_barrier();
 
   // Down: the switch follows the global state.
   void watch_global_state();
@@ -270,10 +276,12 @@ private:
   std::array<std::optional<model::path_id>, 2048> used_lately_;
   /// Paths in the switch that is_lost() is true of, and since when.
   std::map<model::path_id, std::chrono::steady_clock::time_point> lost_;
-  /// Paths with VLANs that the switch was told to remove unless they have flows, and from when on it has none.
-  std::map<model::path_id, std::chrono::steady_clock::time_point> resting_;
-  /// When a tick comes for those that wait for their VLANs.
-  std::chrono::steady_clock::time_point room_due_;
+  /// The one behind what is ordered now, if one is wanted; and the last that the switch has passed `tag_patience` ago.
+  /// They begin at the clock's reading, and so beyond those of a former agent.
+  std::uint64_t next_barrier_ = 0, cooled_barrier_ = 0;
+  bool wants_barrier_ = false;
+  /// Those that it has passed since, each with when it has cooled.
+  std::deque<std::pair<std::uint64_t, std::chrono::steady_clock::time_point>> warm_barriers_;
   bool looks_for_idle_ = false, has_said_full_ = false;
   /// By try_uncounted_paths().
   model::path_id last_tried_ = 0;

@@ -20,8 +20,12 @@ switch_agent::path_wait* switch_agent::wait_for_path(model::path_id id) {
   if (lately == id)
     return nullptr;
   const auto known = programmed_.find(id);
-  if (known == programmed_.end())
-    return &awaited_[id];
+  if (known == programmed_.end()) {
+    const auto [wait, is_new] = awaited_.try_emplace(id);
+    if (is_new)
+      reclaim_tags(id);
+    return &wait->second;
+  }
   known->second.is_used = true;
   lately = id;
   return nullptr;
@@ -141,68 +145,6 @@ void switch_agent::give_up(model::path_id id, drop_reason reason) {
   }
 }
 
-switch_agent::room switch_agent::give_tag(model::path_id id, const std::string& instance, arm_ports& arms) {
-  if (!arms.rewrites || arms.tags.contains(id))
-    return room::now;
-  const auto found = arms.admit(id) ? room::now : make_room(arms);
-  if (found == room::now && arms.admit(id))
-    settings_.tags->keep(instance, arms.tags);
-  if (found == room::none) {
-    note_error(instance + " has no VLAN left for path " + model::keys::path(id) + ": " +
-               std::to_string(arms.tags.size()) + " paths cross it");
-    if (const auto keeper = directory_->find(edge_names::path_keeper(settings_.node)))
-      send(keeper, tags_exhausted{id, instance});
-  }
-  return found;
-}
-
-/// Takes its VLAN from a path without flows. Only the switch knows that for sure, as orders may be on their way to it:
-/// so paths that seem idle are removed unless they are used, and lose their VLANs when it has not asked for them again.
-/// Other paths that are not programmed have theirs from before a restart or a move, and may have silent flows: they are
-/// the last to lose them.
-switch_agent::room switch_agent::make_room(const arm_ports& arms) {
-  const auto now = clock().now();
-  std::vector<model::path_id> in_switch;
-  std::optional<model::path_id> silent;
-  bool is_coming = false;
-  for (const auto& [id, tag] : arms.tags) {
-    const auto rests = resting_.find(id);
-    if (programmed_.contains(id))
-      in_switch.push_back(id);
-    else if (awaited_.contains(id))
-      continue;
-    else if (rests != resting_.end() ? rests->second <= now : paths_live_ && !paths_.contains(id)) {
-      unprogram(id, southbound_.statistics());
-      return room::now;
-    } else if (rests != resting_.end())
-      is_coming = true;
-    else
-      silent = id;
-  }
-  if (!is_coming) {
-    const auto& counted = southbound_.statistics();
-    std::erase_if(in_switch, [&](auto id) { return !is_idle(id, counted); });
-    for (const auto id : in_switch)
-      unprogram(id, counted, true);
-    if (in_switch.empty() && silent)
-      unprogram(*silent, counted);
-    if (in_switch.empty())
-      return silent ? room::now : room::none;
-  }
-  if (room_due_ <= now) {
-    room_due_ = now + tag_patience;
-    delayed_send(this, tag_patience, runtime::tick_atom_v);
-  }
-  return room::soon;
-}
-
-void switch_agent::take_tags(model::path_id id, const std::vector<std::string>& but_at) {
-  resting_.erase(id);
-  for (auto& [name, arms] : local_)
-    if (std::ranges::find(but_at, name) == but_at.end() && arms.release(id))
-      settings_.tags->keep(name, arms.tags);
-}
-
 /// No flow of its own or of others is on it here. False when it is counted with others, and nobody knows.
 bool switch_agent::is_idle(model::path_id id, const counters& counted) const {
   const auto account = settings_.accounts->find(id);
@@ -301,10 +243,7 @@ void switch_agent::look_for_idle_paths() {
 /// @param counted as of now: to add it up for each path would take many lcores' agent a while.
 void switch_agent::unprogram(model::path_id id, const counters& counted, bool unless_used) {
   submit(remove_path{id, unless_used});
-  if (!unless_used)
-    take_tags(id);
-  else if (std::ranges::any_of(programmed_.at(id).order.path.hops, &path_hop::vlan))
-    resting_[id] = clock().now() + tag_patience;
+  rest_tags(id);
   if (is_idle(id, counted))
     settings_.accounts->release(id, counted);
   used_lately_[id / 2 % used_lately_.size()].reset();
@@ -324,7 +263,7 @@ bool switch_agent::program(const model::service_path& path) {
   auto compiled = compile_path(path, instances_, local_, settings_.node, rewriting_);
   if (!compiled)
     return false;
-  take_tags(path.id, path.instances);
+  rest_tags(path.id, path.instances);
   if (const auto known = programmed_.find(path.id);
       known != programmed_.end() && known->second.order.path == *compiled) {
     // Another instance at the same other edge is nothing new to the switch, but to its account's name.

@@ -36,12 +36,14 @@
 
 namespace glocal::actors {
 
-/// Kinds of wire messages between MANO and VNF hosts.
+/// Kinds of wire messages between MANO and edges.
 namespace mano_kind {
 inline constexpr std::uint16_t instantiate = runtime::kind_ranges::mano + 1;
 inline constexpr std::uint16_t terminate = runtime::kind_ranges::mano + 2;
 inline constexpr std::uint16_t lifecycle_reply = runtime::kind_ranges::mano + 3;
 inline constexpr std::uint16_t run_command = runtime::kind_ranges::mano + 4;
+/// To a path keeper, and back.
+inline constexpr std::uint16_t instances_in_use = runtime::kind_ranges::mano + 5;
 } // namespace mano_kind
 
 /// So long a MANO waits for an answer. What takes longer goes on, and it asks again.

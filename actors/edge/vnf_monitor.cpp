@@ -77,8 +77,10 @@ void vnf_monitor::look() {
   }
   if (is_due && is_in_charge_ && clock().now() - reviewed_ >= settings_.review_period)
     review();
-  if (has_changed || is_due)
-    publish();
+  if (!has_changed && !is_due)
+    return;
+  status_.flows = flows(); // also in its first report
+  publish();
 }
 
 void vnf_monitor::tell_keeper() {
@@ -110,13 +112,18 @@ void vnf_monitor::measure() {
   status_.rate_pps = static_cast<double>(packets - std::min(packets, status_.packets)) / seconds;
   status_.packets = std::max(packets, status_.packets);
   status_.bytes = std::max(status_.bytes, without(carried_bytes(), bytes_before_));
-  status_.flows = counters_.ports[settings_.out_arm].flows_now.value();
-  if (settings_.rewrites) // the switch has each as it goes in, and as it comes out
-    status_.flows = (status_.flows + 1) / 2;
   const auto usage = driver_->usage(status_.instance);
   const auto used = std::chrono::duration<double>(usage.cpu_time - std::exchange(usage_, usage).cpu_time).count();
   status_.cpu = std::max(0.0, used) / seconds;
   status_.memory_bytes = usage.memory_bytes;
+}
+
+/// Never 0 while flows from before a restart may be its: an instance without flows may be ended.
+std::uint64_t vnf_monitor::flows() const noexcept {
+  const std::uint64_t least = counters_.flows_waiting_on_paths.value() > 0 ? 1 : 0;
+  const auto counted = counters_.ports[settings_.out_arm].flows_now.value();
+  // Of a function that rewrites the switch has each as it goes in, and as it comes out.
+  return std::max(least, settings_.rewrites ? (counted + 1) / 2 : counted);
 }
 
 std::uint64_t vnf_monitor::carried_packets() const noexcept {

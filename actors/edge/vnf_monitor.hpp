@@ -59,6 +59,7 @@ private:
   void send_check();
   void tell_keeper();
   void measure();
+  [[nodiscard]] std::uint64_t flows() const noexcept;
   /// What went into the function by either arm, without the checks.
   [[nodiscard]] std::uint64_t carried_packets() const noexcept;
   [[nodiscard]] std::uint64_t carried_bytes() const noexcept;

@@ -70,6 +70,13 @@ struct step {
   return vnf_class.stateful && vnf_class.transfer.take.empty();
 }
 
+/// Then there is no next step unless it is dead. @param recipe of the class.
+[[nodiscard]] inline bool is_as_wished(const model::vnf_instance& row, const model::vnf_class& vnf_class,
+                                       std::uint64_t recipe) noexcept {
+  return row.phase == model::instance_phase::running && row.next_node.empty() && row.former_nodes.empty() &&
+         row.recipe == recipe && (!row.has_capacity_of_class || row.capacity == vnf_class.capacity);
+}
+
 /// @param vnf_class of the instance, if it is still in the catalogue. @return nothing when all is as it should be.
 /// `then->rloc` of a move is its caller's to fill in.
 [[nodiscard]] std::optional<step> next_step(const model::vnf_instance& row, const instance_view& view,

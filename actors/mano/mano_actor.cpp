@@ -119,7 +119,7 @@ void mano_actor::follow_catalogue(const watch_event& event) {
   } else if (const auto name = name_behind(model::keys::all_vnf_classes); !name.empty()) {
     auto read = is_put ? model::decode<model::vnf_class>(value) : std::nullopt;
     if (read)
-      classes_.insert_or_assign(name, std::move(*read));
+      classes_.insert_or_assign(name, known_class{*read, model::recipe_of(*read)});
     else if (is_put)
       note_error("catalogue: class " + name + " can't be read");
     else
@@ -187,7 +187,7 @@ void mano_actor::follow_election() {
   wake();
 }
 
-const model::vnf_class* mano_actor::find_class(const std::string& name) const {
+const mano_actor::known_class* mano_actor::find_class(const std::string& name) const {
   const auto found = classes_.find(name);
   return found == classes_.end() ? nullptr : &found->second;
 }
@@ -290,12 +290,14 @@ mano::instance_view mano_actor::view_of(const known_instance& of) const {
   mano::instance_view out;
   out.is_dead = is_dead(of);
   out.is_overdue = is_overdue(of);
-  out.is_needed = of.row.phase == instance_phase::replacing && flows_of(of.row.name) > 0 && !has_successor(of);
+  out.is_needed = of.row.phase == instance_phase::replacing &&
+                  (flows_of(of.row.name) > 0 || (of.is_in_use && of.counted_version == of.version)) &&
+                  !has_successor(of);
   out.serves_alone = !of.row.next_node.empty() && serves_alone(of);
   if (!of.row.takes_flows())
     out.is_quiet = is_quiet(of);
   else if (const auto* vnf_class = find_class(of.row.vnf_class);
-           vnf_class != nullptr && of.row.recipe != model::recipe_of(*vnf_class))
+           vnf_class != nullptr && of.row.recipe != vnf_class->recipe)
     out.is_replaceable = is_replaceable(of);
   return out;
 }
@@ -308,33 +310,61 @@ void mano_actor::wake() {
 }
 
 void mano_actor::look() {
+  uncounted_.clear();
   if (!election_.is_held() || !knows_all())
     return;
   if (!is_seeded_)
     return seed();
   call_off_moves_without_room();
-  advance_all();
-  if (clock().now() - scaled_at_ < scaling_period)
+  const bool scales = clock().now() - scaled_at_ >= scaling_period;
+  advance_all(scales);
+  take_census();
+  if (!scales)
     return;
   scaled_at_ = clock().now();
   erase_stale_reports();
   std::set<std::string> rewriting;
-  for (const auto& [name, known] : instances_)
-    if (const auto* of = find_class(known.row.vnf_class); of != nullptr && of->rewrites)
-      rewriting.insert(name);
+  for (const auto& [vnf_class, members] : by_class_)
+    if (const auto* of = find_class(vnf_class); of != nullptr && of->rewrites)
+      for (const auto* each : members.all)
+        rewriting.insert(each->row.name);
   collector_.look(scaled_at_, paths_, rewriting);
   scale_classes();
 }
 
-void mano_actor::advance_all() {
+/// Nothing is to be done for it, whatever the time and the rest of its class. True of nearly all, so it is to be cheap.
+bool mano_actor::is_at_rest(const known_instance& of) const {
+  const auto& row = of.row;
+  const auto* vnf_class = find_class(row.vnf_class);
+  if (vnf_class == nullptr || !mano::is_as_wished(row, *vnf_class, vnf_class->recipe) || !of.is_confirmed ||
+      of.heals > 0 || away_since_.contains(row.node))
+    return false;
+  const auto* known = seen(row.name);
+  return known == nullptr || !known->unwell_since;
+}
+
+void mano_actor::advance_all(bool scales) {
   by_class_.clear();
-  for (auto& [name, known] : instances_) {
-    auto& members = by_class_[known.row.vnf_class];
-    members.all.push_back(&known);
-    members.changing += is_changing(known) ? 1 : 0;
-    members.steady += is_steady(known) ? 1 : 0;
-  }
-  for (auto& [name, known] : instances_) {
+  for (const auto& [name, vnf_class] : classes_)
+    if (scales && (vnf_class.scale || vnf_class.rewrites))
+      by_class_.try_emplace(name);
+  std::vector<known_instance*> restless;
+  for (auto& [name, known] : instances_)
+    if (!is_at_rest(known)) {
+      restless.push_back(&known);
+      by_class_.try_emplace(known.row.vnf_class);
+    }
+  if (by_class_.empty())
+    return;
+  for (auto& [name, known] : instances_)
+    if (const auto found = by_class_.find(known.row.vnf_class); found != by_class_.end()) {
+      auto& members = found->second;
+      members.all.push_back(&known);
+      members.changing += is_changing(known) ? 1 : 0;
+      members.steady += is_steady(known) ? 1 : 0;
+    }
+  for (auto* each : restless) {
+    auto& known = *each;
     const bool was_changing = is_changing(known);
     advance(known);
     if (was_changing || !is_changing(known))
@@ -424,6 +454,8 @@ runtime::state_entries mano_actor::state_summary() const {
   for (const auto& [name, known] : instances_)
     if (known.is_busy)
       out.emplace_back("order for " + name, "not answered yet");
+  for (const auto& name : uncounted_)
+    out.emplace_back("flows of " + name, "it has moved, and edges have yet to say that none of theirs cross it");
   for (const auto& [name, why] : shortages_)
     out.emplace_back("class " + name, why);
   return out;

@@ -10,7 +10,8 @@
 // has none.
 //
 // mano_actor.cpp: what it sees and when it acts; mano_steps.cpp: orders to nodes and what is written of them;
-// mano_classes.cpp: how many instances a class has, and where they go. Paths round those that leave are the edges'
+// mano_classes.cpp: how many instances a class has, and where they go; mano_census.cpp: whether one that has moved has
+// flows that its edge has not seen. Paths round those that leave are the edges'
 // (actors/edge/path_keeper.hpp).
 
 #include "actors/edge/path_crossings.hpp"
@@ -80,6 +81,9 @@ private:
     bool is_confirmed = false;
     /// A step is under way.
     bool is_busy = false;
+    /// The version of its row when edges last said whether flows of theirs cross it, and what they said.
+    store::revision counted_version = 0;
+    bool is_in_use = false;
     /// Times it was made anew in a row because it was dead.
     unsigned heals = 0;
     /// Why the last attempt failed; the next one is not before `next_try`.
@@ -87,7 +91,11 @@ private:
     unsigned failures = 0;
     time_point next_try{};
   };
-  /// During a look only.
+  struct known_class : model::vnf_class {
+    /// As recipe_of() says.
+    std::uint64_t recipe = 0;
+  };
+  /// During a look only, and only of classes that it is about.
   struct class_members {
     std::vector<known_instance*> all;
     /// Those that are busy or being made, anew or at all; and of the others, those that all edges send flows to.
@@ -111,9 +119,11 @@ private:
   /// Has it look soon, once for all that changes at the same time.
   void wake();
   void look();
-  void advance_all();
+  /// @param scales scale_classes() comes next.
+  void advance_all(bool scales);
+  [[nodiscard]] bool is_at_rest(const known_instance& of) const;
   [[nodiscard]] bool knows_all() const noexcept { return live_ == watched_tables; }
-  [[nodiscard]] const model::vnf_class* find_class(const std::string& name) const;
+  [[nodiscard]] const known_class* find_class(const std::string& name) const;
   [[nodiscard]] const mano::host_node* find_node(const std::string& name) const;
   [[nodiscard]] bool is_away(const std::string& node, std::chrono::milliseconds span) const;
   /// It is not in the cluster file, and not just newer than this node's copy of that.
@@ -147,6 +157,7 @@ private:
   void move(const known_instance& instance, const mano::step& step);
   void carry_state(const std::string& name, const std::string& from, const std::string& to,
                    const model::state_transfer& transfer, std::function<void(const std::string&)> done);
+  void note_failure(const std::string& node, const caf::error& error);
   void ask(const std::string& node, std::uint16_t kind, const std::string& body, const done_callback& done);
   /// @param taken where it was before, if it moves with its state.
   void start_at(const std::string& node, const model::vnf_instance& instance, const model::lifecycle_reply& taken,
@@ -154,6 +165,12 @@ private:
   void write(const std::string& name, store::revision version, std::optional<model::vnf_instance> row);
   void confirm(const std::string& name);
   void settle(const std::string& name, const std::string& problem);
+
+  // What it asks the edges that own flows.
+  [[nodiscard]] bool awaits_census(const known_instance& of) const;
+  struct census;
+  void take_census();
+  void conclude(const census& done);
 
   // What it does for classes.
   void call_off_moves_without_room();
@@ -174,7 +191,7 @@ private:
   bool is_active_ = false, is_seeded_ = false, is_seeding_ = false, is_woken_ = false;
   unsigned live_ = 0;
 
-  std::map<std::string, model::vnf_class> classes_;
+  std::map<std::string, known_class> classes_;
   /// How many instances edges ask for, by class.
   std::map<std::string, std::uint32_t> wanted_;
   std::set<std::string> services_;
@@ -185,6 +202,9 @@ private:
   path_crossings crossings_;
   path_collector collector_;
   time_point scaled_at_{};
+  /// Instances that this look has found waiting for one; and when the next may begin.
+  std::vector<std::string> uncounted_;
+  time_point census_due_{};
   /// Why a class has fewer instances than it should.
   std::map<std::string, std::string> shortages_;
   std::map<std::string, time_point> away_since_;

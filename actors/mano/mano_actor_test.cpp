@@ -153,6 +153,32 @@ TEST_CASE("an instance of a stateful class is drained when its last flow has end
   CHECK(world.instance("fw-1").phase == model::instance_phase::drained);
 }
 
+// Found by scripts/sim-edges: an edge's restart ended the silent connections of a NAT that was to go.
+TEST_CASE("an instance whose flows are silent is not drained because its edge has yet to count them") {
+  mano_world world;
+  (void)world.add_mano("a", two_firewalls());
+  world.pass(4s);
+  auto& edge = world.edges.at("dc1");
+  auto& counters = *edge.fast_path.counters;
+  counters.ports[9].flows_now.set(1);
+  world.pass(2s);
+  world.edit("fw-1", [](auto& row) { row.phase = model::instance_phase::draining; });
+  world.pass(10s);
+  SECTION("its monitor is new") {
+    caf::anon_send_exit(edge.at.directory->find(edge_names::vnf_monitor("dc1", "fw-1")), caf::exit_reason::kill);
+  }
+  SECTION("they wait for their paths") {
+    counters.ports[9].flows_now.set(0);
+    counters.flows_waiting_on_paths.set(1);
+  }
+  world.pass(10s);
+  CHECK(world.instance("fw-1").phase == model::instance_phase::draining);
+  counters.ports[9].flows_now.set(0);
+  counters.flows_waiting_on_paths.set(0);
+  world.pass(4s);
+  CHECK(world.instance("fw-1").phase == model::instance_phase::drained);
+}
+
 TEST_CASE("an instance ends after its class's drain_timeout, whatever still crosses it") {
   mano_world world;
   auto wanted = two_firewalls();

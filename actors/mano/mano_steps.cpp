@@ -43,7 +43,12 @@ void mano_actor::advance(known_instance& instance) {
                       settle(name, reply.failure);
                     });
   }
-  const auto step = mano::next_step(instance.row, view_of(instance), vnf_class);
+  auto view = view_of(instance);
+  if (view.is_quiet && awaits_census(instance)) {
+    view.is_quiet = false;
+    uncounted_.push_back(instance.row.name);
+  }
+  const auto step = mano::next_step(instance.row, view, vnf_class);
   if (!step)
     return;
   if (step->what == mano::step::order::stop) {
@@ -158,6 +163,11 @@ void mano_actor::start_at(const std::string& node, const model::vnf_instance& in
       model::encode(model::instantiate_request{instance, *vnf_class, taken.output.value_or(""), taken.tags}), done);
 }
 
+void mano_actor::note_failure(const std::string& node, const caf::error& error) {
+  if (runtime::as_transport_error(error) == runtime::transport_errc::unreachable)
+    away_since_.try_emplace(node, clock().now());
+}
+
 void mano_actor::ask(const std::string& node, std::uint16_t kind, const std::string& body, const done_callback& done) {
   runtime::request(this, transport_, {node, edge_names::vnf_host(node)},
                    runtime::make_message(kind, std::string_view{body}), instantiate_timeout)
@@ -167,8 +177,7 @@ void mano_actor::ask(const std::string& node, std::uint16_t kind, const std::str
             done(reply ? std::move(*reply) : model::lifecycle_reply{std::nullopt, "the answer can't be read"});
           },
           [this, node, done](const caf::error& error) {
-            if (runtime::as_transport_error(error) == runtime::transport_errc::unreachable)
-              away_since_.try_emplace(node, clock().now());
+            note_failure(node, error);
             done({std::nullopt, runtime::describe(error)});
           });
 }

@@ -71,6 +71,12 @@ struct state_request {
 
   bool operator==(const state_request&) const = default;
 };
+/// To an edge's path keeper: which of these do flows of its own cross? And its answer.
+struct instances_in_use {
+  std::vector<std::string> instances;
+
+  bool operator==(const instances_in_use&) const = default;
+};
 struct lifecycle_reply {
   /// The instance with its location; absent when it failed.
   std::optional<vnf_instance> done;
@@ -85,6 +91,7 @@ struct lifecycle_reply {
 [[nodiscard]] std::string encode(const instantiate_request& value);
 [[nodiscard]] std::string encode(const terminate_request& value);
 [[nodiscard]] std::string encode(const state_request& value);
+[[nodiscard]] std::string encode(const instances_in_use& value);
 [[nodiscard]] std::string encode(const lifecycle_reply& value);
 
 } // namespace glocal::model

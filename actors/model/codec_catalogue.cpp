@@ -326,6 +326,14 @@ state_request read(schema::StateRequest::Reader in) {
   return {read(in.getInstance()), read(in.getCommand()), read(in.getInput())};
 }
 
+void write(schema::InstancesInUse::Builder out, const instances_in_use& value) {
+  write(out.initInstances(static_cast<unsigned>(value.instances.size())), value.instances);
+}
+
+instances_in_use read(schema::InstancesInUse::Reader in) {
+  return {read(in.getInstances())};
+}
+
 void write(schema::LifecycleReply::Builder out, const lifecycle_reply& value) {
   if (value.done)
     write(out.initDone(), *value.done);
@@ -352,6 +360,7 @@ GLOCAL_MODEL_CODEC(service, Service)
 GLOCAL_MODEL_CODEC(instantiate_request, InstantiateRequest)
 GLOCAL_MODEL_CODEC(terminate_request, TerminateRequest)
 GLOCAL_MODEL_CODEC(state_request, StateRequest)
+GLOCAL_MODEL_CODEC(instances_in_use, InstancesInUse)
 GLOCAL_MODEL_CODEC(lifecycle_reply, LifecycleReply)
 
 } // namespace glocal::model

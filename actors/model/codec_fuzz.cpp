@@ -41,6 +41,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   check<instantiate_request>(in);
   check<terminate_request>(in);
   check<state_request>(in);
+  check<instances_in_use>(in);
   check<lifecycle_reply>(in);
   return 0;
 }

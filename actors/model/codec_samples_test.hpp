@@ -69,6 +69,7 @@ inline auto all() {
       lisp_subscription{7, *parse_prefix("10.1.0.0/24"), std::string(24, 'x'), "branch", rloc, 77, "lisp1"},
       instantiate_request{fw1, firewall, std::string{"\0state", 6}},
       terminate_request{std::string{"fw\0-1", 5}, 3, true},
+      instances_in_use{{"fw-1", "nat-12"}},
       state_request{"fw-1", "conntrack -L", std::string{"\0\1", 2}},
       lifecycle_reply{std::nullopt, {}, std::string{"\0\1", 2}},
       lifecycle_reply{fw1, {}},

@@ -89,6 +89,8 @@ struct counters {
   /// Of the flow file at the start: flows taken over, those no longer known, and those of the former that no packet has
   /// come for yet.
   counter flows_restored, flows_forgotten, flows_waiting;
+  /// Those of the last that are on a path. They may cross a function here, and are not counted at its arms yet.
+  counter flows_waiting_on_paths;
   /// Commands that named something that is not there (an unknown port, a path that was never set).
   counter commands_refused;
   /// Packets traced from here on, records of them the ring had no room for, and packets of other edges' traces that

@@ -357,6 +357,7 @@ private:
   void execute(disown_flow& order) noexcept;
   void execute(list_flows& order) noexcept;
   void execute(list_paths& order) noexcept;
+  void execute(barrier& order) noexcept { untold_barrier_ = order.id; }
   void execute(start_trace& order) noexcept;
   void execute(stop_trace& order) noexcept;
   void execute(probe& order) noexcept;
@@ -430,6 +431,8 @@ private:
   std::vector<std::array<std::uint32_t, max_path_vlan + 1>> tagged_{max_ports};
   /// Paths that the agent does not know to be here, and is yet to be told of: of the flow file, or kept as used.
   std::vector<std::uint32_t> untold_paths_;
+  /// It is answered behind those.
+  std::optional<std::uint64_t> untold_barrier_;
   /// No slot from this one on has a path that `is_restored`.
   std::uint32_t restored_paths_ = 0;
   /// Of the flows that are installed together.

@@ -25,7 +25,7 @@ bool edge_switch::execute_commands(std::uint64_t now_ns, tx_sink& out) noexcept 
     border_.retire();
     ++executed;
   }
-  if (!untold_paths_.empty()) [[unlikely]]
+  if (!untold_paths_.empty() || untold_barrier_) [[unlikely]]
     tell_of_paths();
   finish();
   return executed > 0;

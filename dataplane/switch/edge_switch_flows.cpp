@@ -131,8 +131,7 @@ std::uint32_t edge_switch::install(const install_flow& order, std::uint32_t path
     end_flow(index, removal::evicted);
     return none;
   }
-  if (std::exchange(identity.is_restored, false))
-    counters_.flows_waiting.decrement();
+  flows_.end_wait(index);
   flows_.save(index);
   counters_.flows_installed.add();
   return index;
@@ -360,8 +359,7 @@ bool edge_switch::revive(const arrival& in) noexcept {
     if (!flows_.about(index).is_restored) // it has ended
       return false;
   }
-  flows_.about(index).is_restored = false;
-  counters_.flows_waiting.decrement();
+  flows_.end_wait(index);
   return true;
 }
 

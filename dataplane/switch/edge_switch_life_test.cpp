@@ -451,3 +451,15 @@ TEST_CASE("an agent that takes over is told of the paths there are") {
   REQUIRE(told.size() == 1);
   CHECK((told[0].reason == packet_in_reason::path_miss && told[0].spi == path && told[0].hold == no_hold));
 }
+
+TEST_CASE("a barrier is answered behind the paths that were kept for their flows") {
+  edge it;
+  it.receive(host, request().build());
+  decide(it, it.packet_ins().at(0), elsewhere());
+  REQUIRE(it.channel.submit(remove_path{path, true}));
+  it.order(barrier{7});
+  const auto told = it.events();
+  REQUIRE(told.size() == 2);
+  CHECK(std::get<packet_in>(told[0]).spi == path);
+  CHECK(std::get<barrier_passed>(told[1]).id == 7);
+}

@@ -20,6 +20,8 @@ void edge_switch::take_step(arrival& in, const path_program& path, path_step ste
     return route_by_eid(in, route, header);
   if (hop->is_missing())
     return drop(in.frame, drop_reason::instance_missing);
+  if (changes_tenant(path, *hop, in.where.tenant()))
+    return drop(in.frame, drop_reason::unknown_path);
   if (hop->local)
     return deliver(in, step.way == direction::forward ? hop->in_arm : hop->out_arm, hop->vlan);
   if (!wait_for_agreement(in, hop->rloc))

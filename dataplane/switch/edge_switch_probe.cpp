@@ -96,6 +96,8 @@ drop_verdict edge_switch::probe_entry(const arrival& in, flow_table::entry entry
     return probe_route(in, header);
   if (hop->is_missing())
     return drop_reason::instance_missing;
+  if (changes_tenant(path, *hop, in.where.tenant()))
+    return drop_reason::unknown_path;
   if (hop->local)
     return probe_delivery(in, step.way == direction::forward ? hop->in_arm : hop->out_arm);
   return probe_tunnel(in, hop->rloc, header);

@@ -71,3 +71,15 @@ TEST_CASE("a tag that no path has says nothing, nor does that of a path that was
   REQUIRE(asked.size() == 1);
   CHECK(asked[0].reason == packet_in_reason::vnf_miss);
 }
+
+TEST_CASE("a packet does not enter a function that would give it back as another tenant's") {
+  edge it;
+  auto theirs = through_nat();
+  theirs.tenant = 9;
+  it.receive(host, request().build());
+  decide(it, it.packet_ins().at(0), theirs);
+  it.receive(host, request().build());
+  it.receive(under, from_overlay(answer_to_translated().build(), at_step(path + 1, 255)));
+  CHECK(it.sent().empty());
+  CHECK(it.new_drops() == "unknown_path 3");
+}

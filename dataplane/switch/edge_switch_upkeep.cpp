@@ -55,6 +55,8 @@ void edge_switch::tell_of_paths() noexcept {
       return;
     untold_paths_.pop_back();
   }
+  if (untold_paths_.empty() && untold_barrier_ && border_.emit(barrier_passed{*untold_barrier_}))
+    untold_barrier_.reset();
 }
 
 /// Silent flows follow a change as well, so that what is counted at the arms of a function is what still crosses it.
@@ -87,8 +89,7 @@ bool edge_switch::revalidate(std::uint32_t index) noexcept {
       flow.what == flow::kind::on_path && flow.path_generation != paths_[flow.path_slot].generation && !waits();
   if (is_stale) { // first: its path may have left the port that is gone
     program_again(index);
-    if (std::exchange(flows_.about(index).is_restored, false))
-      counters_.flows_waiting.decrement();
+    flows_.end_wait(index);
   }
   if (gone_ports_.none() || !flows_.enters_by(index, gone_ports_))
     return is_stale;

@@ -195,6 +195,8 @@ void flow_table::put_on(std::uint32_t flow, std::uint32_t path_slot) noexcept {
   auto& moved = live_[flow];
   if (moved.path_slot != none)
     --by_path_slot_[moved.path_slot];
+  else if (identities_[flow].is_restored)
+    counted_.flows_waiting_on_paths.add();
   moved.what = flow::kind::on_path;
   moved.path_slot = path_slot;
   ++by_path_slot_[path_slot];
@@ -235,8 +237,7 @@ void flow_table::remove(std::uint32_t flow) noexcept {
   clear_entries(flow);
   if (identities_[flow].is_named)
     names_.erase(name_of(identities_[flow].tenant, identities_[flow].forward), flow);
-  if (identities_[flow].is_restored)
-    counted_.flows_waiting.decrement();
+  end_wait(flow);
   if (identities_[flow].is_dormant)
     counted_.flows_dormant.decrement();
   std::construct_at(&live_[flow]); // so that a scan up to high_water() tells free flows from used ones
@@ -278,9 +279,9 @@ bool flow_table::restore(std::uint32_t index, const flow_file::stored_flow& stor
   identities_[index].origin = origin_of(no_port, identity.tenant, identity.forward.source);
   if (!name_connection(index))
     return false;
+  identities_[index].is_restored = true;
   if (path_slot != none)
     put_on(index, path_slot);
-  identities_[index].is_restored = true;
   counted_.flows_waiting.add();
   if (identity.owner)
     keep(index, no_port);

@@ -180,6 +180,15 @@ public:
   template <class SlotOf>
   std::pair<std::uint64_t, std::uint64_t> restore(std::uint64_t now_ns, SlotOf&& slot_of);
 
+  /// It is as any other from now on, if it was restored.
+  void end_wait(std::uint32_t flow) noexcept {
+    if (!std::exchange(identities_[flow].is_restored, false)) [[likely]]
+      return;
+    counted_.flows_waiting.decrement();
+    if (live_[flow].path_slot != none)
+      counted_.flows_waiting_on_paths.decrement();
+  }
+
   /// Has expire() look at the flow at its time-outs, or at `at_ns` if that is earlier.
   void schedule(std::uint32_t flow, std::uint64_t at_ns = UINT64_MAX) noexcept;
   /// After which a flow ends that has not been closed: its idle time-out, or that of established connections.

@@ -49,6 +49,7 @@ struct validity {
   }
   bool operator()(const list_flows&) const noexcept { return true; }
   bool operator()(const list_paths&) const noexcept { return true; }
+  bool operator()(const barrier&) const noexcept { return true; }
   bool operator()(const stop_trace&) const noexcept { return true; }
   bool operator()(const probe& order) const noexcept {
     return order.port < max_ports && order.id >= 1 && order.id <= max_trace_id && order.frame.size() <= max_probe_bytes;

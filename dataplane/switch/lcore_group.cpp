@@ -106,7 +106,7 @@ struct lcore_group::sums {
 };
 
 lcore_group::lcore_group(const lcore_spread& spread, std::vector<std::unique_ptr<lcore_channel>> channels)
-    : spread_{spread}, channels_{std::move(channels)}, sums_{std::make_unique<sums>()} {
+    : spread_{spread}, channels_{std::move(channels)}, barriers_(channels_.size()), sums_{std::make_unique<sums>()} {
   sums_->seen.resize(channels_.size());
   for (const auto& each : channels_)
     sums_->parts.push_back(&each->statistics());
@@ -193,6 +193,10 @@ std::size_t lcore_group::poll(std::span<event> out) {
     for (auto& news : out.subspan(from, count - from))
       if (auto* packet = std::get_if<packet_in>(&news))
         packet->hold = tagged(packet->hold, lcore);
+      else if (auto* passed = std::get_if<barrier_passed>(&news)) {
+        barriers_[lcore] = passed->id;
+        passed->id = std::ranges::min(barriers_);
+      }
   }
   next_ = (next_ + 1) % size();
   return count;

@@ -50,6 +50,8 @@ private:
   port_table ports_;
   /// Where poll() begins, so that no lcore is always last.
   std::size_t next_ = 0;
+  /// The last barrier that each lcore has passed: the group has passed the lowest.
+  std::vector<std::uint64_t> barriers_;
   /// The trace session whose end was told, so that it is told once.
   std::uint64_t ended_session_ = 0;
   mutable std::mutex summing_;

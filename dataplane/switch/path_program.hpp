@@ -71,6 +71,11 @@ struct path_program {
   bool operator==(const path_program&) const = default;
 };
 
+/// Whether a function would give a packet of `tenant` back to another one: by its tag it is taken for the path's.
+[[nodiscard]] inline bool changes_tenant(const path_program& path, const path_hop& hop, std::uint32_t tenant) noexcept {
+  return hop.local && hop.vlan != 0 && path.tenant != tenant;
+}
+
 /// Which way along a path.
 enum class direction : std::uint8_t { forward, reverse };
 

@@ -153,6 +153,21 @@ TEST_CASE("commands reach all lcores or none") {
   CHECK(edge.border.submit(known_rlocs({})).has_value());
 }
 
+TEST_CASE("a barrier is passed when the last lcore has passed it") {
+  lcore_bench edge{2};
+  const auto passed_with = [&](std::size_t lcore) {
+    (void)edge.lcores[lcore]->execute_commands(edge.now_ns, edge.sink);
+    std::array<event, 2> told;
+    REQUIRE(edge.border.poll(told) == 1);
+    return std::get<barrier_passed>(told[0]).id;
+  };
+  REQUIRE(edge.border.submit(barrier{7}));
+  CHECK(passed_with(0) < 7);
+  REQUIRE(edge.border.submit(barrier{8}));
+  CHECK(passed_with(1) == 7);
+  CHECK(passed_with(0) == 8);
+}
+
 TEST_CASE("a check is sent once, by the lcore its answer comes to") {
   lcore_bench edge{4};
   edge.order(add_port{underlay(under, "192.0.1.1/24", "192.0.1.254")});

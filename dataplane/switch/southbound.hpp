@@ -191,6 +191,13 @@ struct list_flows {};
 /// switch. Cost: one look at each place for a path.
 struct list_paths {};
 
+/// Answered by barrier_passed when all orders before it have been carried out, behind the path_misses that they have
+/// caused. Of several only the last may be answered. Source: OpenFlow 1.3 section 6.2.
+struct barrier {
+  /// Rises, also from one agent to the next.
+  std::uint64_t id = 0;
+};
+
 /// Traces packets from now on, in place of what was traced before. What is seen of them is read by poll_traces().
 struct start_trace {
   trace_session session;
@@ -233,7 +240,7 @@ struct send_check {
 
 using command = std::variant<std::monostate, add_port, remove_port, set_classifier, set_mappings, set_known_rlocs,
                              set_path, remove_path, install_flow, refuse, remove_flow, start_trace, stop_trace, probe,
-                             send_check, set_detours, list_flows, list_paths, disown_flow>;
+                             send_check, set_detours, list_flows, list_paths, disown_flow, barrier>;
 static_assert(sizeof(command) <= 128, "one goes from processor to processor for each new flow");
 
 // --- Events, switch → agent. Plain records.
@@ -320,7 +327,11 @@ struct host_appeared {
   ip_address address;
 };
 
-using event = std::variant<packet_in, flow_removed, flow_listed, host_appeared>;
+struct barrier_passed {
+  std::uint64_t id = 0;
+};
+
+using event = std::variant<packet_in, flow_removed, flow_listed, host_appeared, barrier_passed>;
 static_assert(std::is_trivially_copyable_v<event>);
 
 // --- The border

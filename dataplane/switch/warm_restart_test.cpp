@@ -123,9 +123,11 @@ TEST_CASE("a silent flow counts at its function again when the agent has confirm
 
   auto& after = node.start();
   const auto& counted = after.channel.statistics();
+  CHECK(counted.flows_waiting_on_paths.value() == 1);
   after.order(set_path{here()});
   after.advance(1ms);
   CHECK(counted.ports[out_arm].flows_now.value() == 1);
+  CHECK(counted.flows_waiting_on_paths.value() == 0);
   CHECK(counted.flows_waiting.value() == 0);
   after.advance(61s);
   CHECK(counted.ports[out_arm].flows_now.value() == 0);

@@ -39,6 +39,7 @@ std::string kind_name(std::uint16_t kind) {
   case actors::mano_kind::instantiate: return "mano.instantiate";
   case actors::mano_kind::terminate: return "mano.terminate";
   case actors::mano_kind::run_command: return "mano.run_command";
+  case actors::mano_kind::instances_in_use: return "mano.instances_in_use";
   case actors::mano_kind::lifecycle_reply: return "mano.lifecycle_reply";
   default: break;
   }

@@ -351,3 +351,32 @@ TEST_CASE("a NAT takes over the connections of another one, though it has no VLA
     it.pass(10s);
   }
 }
+
+TEST_CASE("an instance that has moved is not ended under connections that have been silent since") {
+  changing_network it{
+      {{"{name: fw, setup: ['true']}", "{name: fw, setup: ['true'], transfer: {export: export, import: import}}"}}};
+  for (auto& each : it.users.connections)
+    each.silent_until = std::chrono::milliseconds::max();
+  auto moving = model::decode<model::vnf_instance>(it.row(store::table::instances, "fw-1").value().value).value();
+  moving.next_node = "b";
+  REQUIRE(it.cluster.execute(store::put_op{store::table::instances, "fw-1", model::encode(moving), 0}));
+  it.pass(8s);
+  REQUIRE_FALSE(it.cluster.machines.at("a").functions->running.contains("fw-1"));
+  it.end_instance("fw-1");
+  SECTION("their edge says so") {}
+  SECTION("their edge is down for a while") {
+    it.cluster.kill("a");
+    it.pass(20s);
+    it.cluster.start("a");
+  }
+  it.pass(40s);
+  CHECK(it.cluster.machines.at("b").functions->running.contains("fw-1"));
+  for (auto& each : it.users.connections)
+    each.silent_until = {};
+  it.check_all_are_answered();
+
+  for (auto& each : it.users.connections)
+    each.is = connection::phase::closing;
+  it.pass(it.cluster.config.flow.closed_linger + 10s);
+  CHECK_FALSE(it.row(store::table::instances, "fw-1"));
+}
