@@ -13,6 +13,9 @@ inline const std::vector<std::string> all_edges{"a", "b", "dc", "net"};
 inline constexpr std::size_t roamers = 3;
 /// A host's twin is so far behind it, if there are any.
 inline constexpr std::size_t twins = roamers + 1;
+[[nodiscard]] inline bool may_roam(const host& who) {
+  return who.edge == "a" || who.edge == "b";
+}
 /// The last one of the file.
 inline const std::string twin_service = "twins";
 /// No story has more at once, but for its crowds.

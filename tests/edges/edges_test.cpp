@@ -95,6 +95,7 @@ void check_nothing_is_left(simulated_cluster& cluster) {
     INFO(edge);
     const auto& counted = cluster.counters_of(edge);
     REQUIRE(counted.flows_now.value() + counted.flows_waiting.value() + counted.flows_dormant.value() == 0);
+    REQUIRE(counted.flows_waiting_on_paths.value() == 0);
     for (const auto& port : counted.ports)
       if (port.flows_now.value() != 0)
         FAIL("flows are counted at a port");

@@ -4,6 +4,7 @@
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
 #include "actors/store/names.hpp"
+#include "dataplane/switch/rss.hpp"
 #include "tests/edges/story.hpp"
 
 #include <caf/send.hpp>
@@ -19,10 +20,12 @@ const std::vector<std::string> spare_instances{"fw-3", "nat-2", "opt-2"};
 } // namespace
 
 void story::roam() {
-  const auto who = dice_.below(roamers);
+  const auto who = dice_.below(roamers) + (users.services.contains(twin_service) && dice_.chance(0.3) ? twins : 0);
   auto& host = users.hosts[who];
   host.edge = host.edge == "a" ? "b" : "a";
-  tell("{} roams to {}", host.address, host.edge);
+  host.site_errs_until = cluster.now() + any<milliseconds>(dice_, {0ms, 500ms, 3s});
+  tell("{} of tenant {} roams to {}; a site knows at {} ms", host.address, host.tenant, host.edge,
+       host.site_errs_until.count());
   for (auto& it : users.connections)
     if (it.client == who || it.server == who)
       it.roamed = cluster.now();
@@ -108,14 +111,23 @@ void story::lengthen_wire() {
   cluster.machines.at(edge).delay = [this] { return milliseconds{dice_.below(50)}; };
 }
 
+void story::slow_functions() {
+  const auto& edge = any(dice_, all_edges);
+  tell("functions at {} keep frames for up to 30 ms", edge);
+  cluster.machines.at(edge).delay_in_functions = [this] { return milliseconds{dice_.below(30)}; };
+}
+
 void story::be_late() {
   const auto& edge = any(dice_, all_edges);
   auto& machine = cluster.machines.at(edge);
-  const bool is_agent = dice_.chance(0.5);
-  tell("the {} of {} is late", is_agent ? "agent" : "switch", edge);
-  (is_agent ? machine.is_agent_late : machine.is_switch_late) = true;
-  if (!is_agent) // checks are orders, too
-    put_out(edge);
+  if (dice_.chance(0.5)) {
+    tell("the agent of {} is late", edge);
+    machine.is_agent_late = true;
+    return;
+  }
+  machine.late_lcores = any<std::size_t>(dice_, {1, dataplane::max_lcores});
+  tell("{} of {} is late", machine.late_lcores == 1 ? "an lcore" : "the switch", edge);
+  put_out(edge); // checks are orders, too
 }
 
 void story::restart_edge() {
@@ -373,6 +385,20 @@ void story::remove_service() {
   removed_.insert(name);
   put_out(rules_of(name));
   (void)cluster.execute(store::erase_op{store::table::catalogue, model::keys::service(name)});
+}
+
+/// To the first tenant, for a port that nobody uses. The twins' flows go on, and new ones pass.
+void story::give_twins_service_away() {
+  if (!users.services.contains(twin_service))
+    return;
+  tell("service {} is another tenant's", twin_service);
+  removed_.insert(twin_service);
+  put_out(rules_of(twin_service));
+  edit<model::service>(store::table::catalogue, model::keys::service(twin_service), [&](auto& row) {
+    row.tenant = users.hosts.front().tenant;
+    for (auto& match : row.matches)
+      match.destination_ports = {81, 81};
+  });
 }
 
 } // namespace glocal::edges

@@ -377,8 +377,8 @@ void simulated_cluster::settle() {
     for (auto& [name, it] : machines) {
       if (!it.edge)
         continue;
-      for (const auto& lcore : it.edge->lcores)
-        if (!it.is_switch_late && lcore->execute_commands(now_ns(), pool_))
+      for (auto i = it.late_lcores; i < it.edge->lcores.size(); ++i)
+        if (it.edge->lcores[i]->execute_commands(now_ns(), pool_))
           ++happened;
       carry(it);
       if (!it.is_agent_late && std::exchange(it.edge->has_news, false))
@@ -455,8 +455,8 @@ void simulated_cluster::carry(machine& from) {
       carry_in_underlay(&from, parsed.tuple.destination, sent.frame);
     } else if (const auto* function = from.edge->function_at(*port)) {
       if (auto back = around_.cross(*function, std::move(sent.frame)); !back.empty())
-        wires_.push_back(
-            {&from, function->instance.name + (port->kind == port_kind::vnf_in ? ".out" : ".in"), std::move(back)});
+        wires_.push_back({&from, function->instance.name + (port->kind == port_kind::vnf_in ? ".out" : ".in"),
+                          std::move(back), now() + (from.delay_in_functions ? from.delay_in_functions() : 0ms)});
     }
   }
 }

@@ -76,12 +76,14 @@ public:
     dataplane::eid_tables eids;
     std::uint64_t ports_of_eids = 0;
     std::shared_ptr<fast_path> edge;
-    /// Of each frame that it sends into the underlay; null: none.
-    std::function<std::chrono::milliseconds()> delay;
+    /// Of each frame that it sends into the underlay, and into a function; null: none.
+    std::function<std::chrono::milliseconds()> delay, delay_in_functions;
     /// Its RLOCs whose wires carry nothing.
     std::set<ip_address> unplugged;
-    /// Its agent is not woken; its switch takes no orders.
-    bool is_agent_late = false, is_switch_late = false;
+    /// Its agent is not woken.
+    bool is_agent_late = false;
+    /// So many of its lcores take no orders.
+    std::size_t late_lcores = 0;
   };
 
   /// What no cluster file says.

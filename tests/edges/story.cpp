@@ -27,16 +27,37 @@ story::story(std::uint64_t seed, size of)
   for (const auto& service : cluster.config.services)
     users.services[service.name] = {service};
   const auto share = any<double>(dice_, {0.15, 0.3, 0.6});
-  for (const auto mishap : {&story::roam,           &story::kill_actor,     &story::cut_off,
-                            &story::slow_down,      &story::be_late,        &story::restart_edge,
-                            &story::stop_edge,      &story::stop_store,     &story::unplug,
-                            &story::break_function, &story::move_function,  &story::end_or_start_function,
-                            &story::change_class,   &story::change_service, &story::add_or_remove_service,
-                            &story::begin_many,     &story::lengthen_wire,  &story::hold_actor,
-                            &story::hold_driver,    &story::cut_link,       &story::wipe_store,
-                            &story::unplug_one_way, &story::break_driver,   &story::drain_function,
-                            &story::remove_service, &story::reboot_edge,    &story::attach_or_detach,
-                            &story::renumber_edge,  &story::resize_edge})
+  for (const auto mishap : {&story::roam,
+                            &story::kill_actor,
+                            &story::cut_off,
+                            &story::slow_down,
+                            &story::be_late,
+                            &story::restart_edge,
+                            &story::stop_edge,
+                            &story::stop_store,
+                            &story::unplug,
+                            &story::break_function,
+                            &story::move_function,
+                            &story::end_or_start_function,
+                            &story::change_class,
+                            &story::change_service,
+                            &story::add_or_remove_service,
+                            &story::begin_many,
+                            &story::lengthen_wire,
+                            &story::hold_actor,
+                            &story::hold_driver,
+                            &story::cut_link,
+                            &story::wipe_store,
+                            &story::unplug_one_way,
+                            &story::break_driver,
+                            &story::drain_function,
+                            &story::remove_service,
+                            &story::reboot_edge,
+                            &story::attach_or_detach,
+                            &story::renumber_edge,
+                            &story::resize_edge,
+                            &story::slow_functions,
+                            &story::give_twins_service_away})
     if (dice_.chance(share))
       mishaps_.push_back(mishap);
   sim::dice geography{~seed};
@@ -83,9 +104,10 @@ void story::mend() {
   cluster.simulation.release_all();
   users.stuck.clear();
   for (auto& [name, machine] : cluster.machines) {
-    machine.functions->is_broken = machine.is_agent_late = machine.is_switch_late = false;
+    machine.functions->is_broken = machine.is_agent_late = false;
+    machine.late_lcores = 0;
     machine.unplugged.clear();
-    machine.delay = nullptr;
+    machine.delay = machine.delay_in_functions = nullptr;
     cluster.start(name);
   }
   for (const auto& name : std::exchange(removed_, {})) {
@@ -103,8 +125,9 @@ void story::pass(milliseconds span) {
       next_question_ = cluster.now() + between_questions;
       excuse();
       users.talk();
-      for (std::size_t i = 0; i < roamers && has_chatter; ++i)
-        users.announce(users.hosts[i]);
+      for (const auto& host : users.hosts)
+        if (has_chatter && may_roam(host))
+          users.announce(host);
     }
     cluster.pass(std::min(end, next_question_) - cluster.now());
   }

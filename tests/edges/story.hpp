@@ -64,6 +64,7 @@ private:
   void cut_link();
   void slow_down();
   void lengthen_wire();
+  void slow_functions();
   void be_late();
   void restart_edge();
   void attach_or_detach();
@@ -84,6 +85,7 @@ private:
   void change_service();
   void add_or_remove_service();
   void remove_service();
+  void give_twins_service_away();
 
   sim::dice dice_;
   const size size_;

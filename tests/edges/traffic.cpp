@@ -115,8 +115,9 @@ void traffic::send(packet what) {
 void traffic::send_from_site(const packet& what, const bytes& frame) {
   const auto& of = connections[what.connection];
   const auto& to = hosts[what.is_of_client ? of.server : of.client];
+  const auto edge = cluster->now() >= to.site_errs_until ? to.edge : to.edge == "a" ? "b" : "a";
   const auto rloc = what.is_of_client || of.source == to.address
-                        ? cluster->machines.at(to.edge).config->underlay->rloc.address
+                        ? cluster->machines.at(edge).config->underlay->rloc.address
                         : of.gleaned;
   auto inside = dataplane::testing::from_hex(fmt::format("08 000000 {:06x} 00", to.tenant)); // RFC 9300 section 5.3
   inside.insert(inside.end(), frame.begin() + dataplane::ethernet_header_bytes, frame.end());
@@ -169,7 +170,8 @@ std::optional<std::size_t> traffic::number_of(const bytes& frame, const dataplan
   return parsed.is_icmp() == (packets_.at(number).is == form::error) ? std::optional{number} : std::nullopt;
 }
 
-/// A NAT has an address of its own by the number in its name. Others that may rewrite change nothing.
+/// A NAT has an address of its own by the number in its name. Another that rewrites maps prefixes one to one (RFC
+/// 6296).
 bytes traffic::cross(const lasting_functions::function& function, bytes frame) {
   if (stuck.contains(function.instance.name))
     return {};
@@ -181,16 +183,21 @@ bytes traffic::cross(const lasting_functions::function& function, bytes frame) {
   what.crossed.push_back({function.instance.name, function.vnf_class.name,
                           function.vnf_class.stateful ? function.memory : "",
                           function.vnf_class.when_down == model::fallback::pass});
-  if (!function.vnf_class.rewrites || function.vnf_class.name != "nat")
+  if (!function.vnf_class.rewrites)
     return frame;
+  auto client = what.is_of_client ? parsed.tuple.source : parsed.tuple.destination;
+  if (function.vnf_class.name != "nat") {
+    client.octets[1] ^= 0x80U;
+    return tagged(frame_of(*number, to_string(client)), parsed.vlan);
+  }
   const auto& name = function.instance.name;
-  const auto outside =
-      (parsed.tuple.source.is_v4() ? "198.51.100." : "2001:db8:198::") + name.substr(name.rfind('-') + 1);
-  if (what.is_of_client)
+  const auto outside = (client.is_v4() ? "198.51.100." : "2001:db8:198::") + name.substr(name.rfind('-') + 1);
+  auto& inside = connections[what.connection].inside;
+  if (what.is_of_client) {
+    inside = to_string(client);
     return tagged(frame_of(*number, outside), parsed.vlan);
-  return to_string(parsed.tuple.destination) == outside
-             ? tagged(frame_of(*number, hosts[connections[what.connection].client].address), parsed.vlan)
-             : bytes{};
+  }
+  return to_string(client) == outside && !inside.empty() ? tagged(frame_of(*number, inside), parsed.vlan) : bytes{};
 }
 
 void traffic::receive(const std::string& edge, const std::string& attachment, const bytes& frame) {

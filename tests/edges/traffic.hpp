@@ -16,6 +16,8 @@ struct host {
   std::string edge;
   std::string attachment = "hosts";
   model::tenant_id tenant = 0;
+  /// Until then the site sends to the edge that it has left.
+  std::chrono::milliseconds site_errs_until{0};
 };
 
 struct connection {
@@ -49,6 +51,8 @@ struct connection {
   std::vector<std::string> instances{};
   /// The client's address as the server sees it.
   std::string source{};
+  /// And as its NAT does.
+  std::string inside{};
   /// Of a server in the site: the edge that the client's packets come from.
   ip_address gleaned{};
   /// When a packet last reached its host, and when an answer did, and an error.
@@ -72,7 +76,7 @@ public:
 
   simulated_cluster* cluster = nullptr;
   std::vector<host> hosts;
-  /// Of the xTR of the site, which always knows where hosts are.
+  /// Of the xTR of the site.
   ip_address site_rloc;
   /// By name, all that each has been, and those that took its traffic.
   std::map<std::string, std::vector<model::service>> services;
