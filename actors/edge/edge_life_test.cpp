@@ -225,6 +225,10 @@ TEST_CASE("paths that only seem idle keep their VLANs: the switch had yet to cou
   w.pass(10ms);
   const auto before = w.tags->of("fw-1");
   CHECK_FALSE(before.contains(last));
+  if (GENERATE(false, true)) { // one of them is not programmed again so soon
+    (void)w.execute(store::erase_op{store::table::paths, model::keys::path(2)});
+    w.simulation.network().partition({{"e1"}, {"s1"}});
+  }
   for (const auto& order : w.fast_path.all<dataplane::remove_path>()) {
     REQUIRE(order.unless_used);
     ask_for(order.id, dataplane::no_hold);

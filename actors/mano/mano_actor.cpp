@@ -154,6 +154,7 @@ void mano_actor::follow_status(const watch_event& event) {
   const auto name = event.entry.key.substr(event.entry.key.find('/') + 1);
   auto status =
       event.what == watch_event::kind::put ? model::decode<model::instance_status>(event.entry.value) : std::nullopt;
+  status && !status->healthy ? (void)unwell_.insert(name) : (void)unwell_.erase(name);
   if (!status) {
     // Its edge's lease ended: that says something of the edge, not of the instance.
     seen_.erase(name);
@@ -336,11 +337,8 @@ void mano_actor::look() {
 bool mano_actor::is_at_rest(const known_instance& of) const {
   const auto& row = of.row;
   const auto* vnf_class = find_class(row.vnf_class);
-  if (vnf_class == nullptr || !mano::is_as_wished(row, *vnf_class, vnf_class->recipe) || !of.is_confirmed ||
-      of.heals > 0 || away_since_.contains(row.node))
-    return false;
-  const auto* known = seen(row.name);
-  return known == nullptr || !known->unwell_since;
+  return vnf_class != nullptr && mano::is_as_wished(row, *vnf_class, vnf_class->recipe) && of.is_confirmed &&
+         of.heals == 0 && !away_since_.contains(row.node) && !unwell_.contains(row.name);
 }
 
 void mano_actor::advance_all(bool scales) {

@@ -198,6 +198,8 @@ private:
   std::map<std::string, known_instance> instances_;
   std::map<std::string, class_members> by_class_;
   std::unordered_map<std::string, seen_instance> seen_;
+  /// Those of them that are unhealthy: to look up each of 10,000 there was half of a look.
+  std::set<std::string> unwell_;
   published_paths paths_;
   path_crossings crossings_;
   path_collector collector_;
