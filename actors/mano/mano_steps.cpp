@@ -156,7 +156,7 @@ void mano_actor::carry_state(const std::string& name, const std::string& from, c
 
 void mano_actor::start_at(const std::string& node, const model::vnf_instance& instance,
                           const model::lifecycle_reply& taken, const done_callback& done) {
-  const auto* vnf_class = find_class(instance.vnf_class);
+  const model::vnf_class* vnf_class = find_class(instance.vnf_class);
   if (vnf_class == nullptr)
     return done({std::nullopt, "class " + instance.vnf_class + " is not in the catalogue"});
   ask(node, mano_kind::instantiate,

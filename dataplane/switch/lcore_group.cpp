@@ -207,7 +207,8 @@ std::size_t lcore_group::poll_traces(std::span<trace_record> out) {
   for (std::size_t lcore = 0; lcore < size() && count < out.size(); ++lcore) {
     const auto got = channels_[lcore]->poll_traces(out.subspan(count));
     const auto part = out.subspan(count, got);
-    count += got - std::ranges::remove_if(part, [&](auto& record) { return !is_news(record, lcore); }).size();
+    const auto end = std::remove_if(part.begin(), part.end(), [&](auto& record) { return !is_news(record, lcore); });
+    count += static_cast<std::size_t>(end - part.begin());
   }
   return count;
 }
