@@ -1,6 +1,7 @@
 """Store nodes lose their disks while the edges run. That of the embedded register's node costs nothing. When all are lost, the edges notice that
 the store is another one and serve new flows again, and a backup brings back the rest."""
 
+import itertools
 import json
 import pathlib
 import sys
@@ -73,7 +74,8 @@ def run(report, directory):
     report.check(eventually(is_served, "a new flow is served", 60), "new flows are served after that", "")
 
     revision = int(position.split(".")[0])
-    eventually(lambda: json.loads(glocal("put", "user", "greeting", "again", "-o", "json").stdout)["version"] > revision, "the new store has come as far", 60)
+    values = itertools.count()  # the same one again would be no change, and get no revision
+    eventually(lambda: json.loads(glocal("put", "user", "greeting", next(values), "-o", "json").stdout)["version"] > revision, "the new store has come as far", 60)
     stale, unnamed = watch_greeting("--from", position), watch_greeting("--from", revision)
     report.check((stale.returncode, unnamed.returncode) == (1, 0) and "no longer held" in stale.stderr,
                  "a watch does not go on from where it was in the former store, though this one has that revision", f"{position}: {stale.stderr.strip()}")
