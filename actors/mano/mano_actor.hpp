@@ -11,8 +11,7 @@
 //
 // mano_actor.cpp: what it sees and when it acts; mano_steps.cpp: orders to nodes and what is written of them;
 // mano_classes.cpp: how many instances a class has, and where they go; mano_census.cpp: whether one that has moved has
-// flows that its edge has not seen. Paths round those that leave are the edges'
-// (actors/edge/path_keeper.hpp).
+// flows that its edge has not seen. Paths round those that leave are the edges' (actors/edge/path_keeper.hpp).
 
 #include "actors/edge/path_crossings.hpp"
 #include "actors/mano/election.hpp"
@@ -204,7 +203,7 @@ private:
   path_crossings crossings_;
   path_collector collector_;
   time_point scaled_at_{};
-  /// Instances that this look has found waiting for one; and when the next may begin.
+  /// Instances that this look has found waiting for a census; and when the next may begin.
   std::vector<std::string> uncounted_;
   time_point census_due_{};
   /// Why a class has fewer instances than it should.

@@ -55,7 +55,7 @@ enum class drop_reason : std::uint8_t {
   nsh_ttl_expired,      ///< NSH TTL would reach 0 here: a loop in the service plane
   congestion_not_ecn,   ///< congestion marked on the outer header of a packet that cannot tell (RFC 6040 section 4.2)
   unknown_tenant,       ///< instance id without a tenant
-  unknown_path,         ///< SPI that the store does not know
+  unknown_path,         ///< SPI that the store does not know, or another tenant's before a function that rewrites
   bad_service_index,    ///< SI outside its path
   encapsulation_no_nsh, ///< a service path towards a peer whose encapsulation carries none
   // Decision
