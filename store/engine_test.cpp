@@ -64,6 +64,16 @@ slot_write large_part(slot_id slot, const std::string& prefix) {
   return out;
 }
 
+std::filesystem::path largest_file(const std::filesystem::path& directory, std::string_view extension) {
+  std::filesystem::path largest;
+  for (const auto& file : std::filesystem::directory_iterator{directory})
+    if (file.path().extension() == extension &&
+        (largest.empty() || file.file_size() > std::filesystem::file_size(largest)))
+      largest = file.path();
+  REQUIRE_FALSE(largest.empty());
+  return largest;
+}
+
 void check_engine(engine& disk) {
   CHECK(disk.load(1)->index == 0);
   const slot_write writes[] = {sample(1, 4), sample(2, 9)};
@@ -346,12 +356,7 @@ TEST_CASE("a damaged table is noticed when it is read, and the failure says what
     const auto disk = *open_rocksdb(directory.path(), {"c", 256});
     check_replace(*disk);
   }
-  std::filesystem::path largest;
-  for (const auto& file : std::filesystem::directory_iterator{directory.path()})
-    if (file.path().extension() == ".sst" &&
-        (largest.empty() || file.file_size() > std::filesystem::file_size(largest)))
-      largest = file.path();
-  REQUIRE_FALSE(largest.empty());
+  const auto largest = largest_file(directory.path(), ".sst");
   std::fstream{largest, std::ios::in | std::ios::out | std::ios::binary}.seekp(10) << "damage";
   auto opened = open_rocksdb(directory.path(), {"c", 256});
   std::string said;
@@ -360,6 +365,43 @@ TEST_CASE("a damaged table is noticed when it is read, and the failure says what
   else if (const auto loaded = (*opened)->load(1); !loaded)
     said = loaded.error().message;
   CHECK_THAT(said, Catch::Contains("damaged") && Catch::Contains(largest.filename().string()));
+}
+
+TEST_CASE("a table that still has the name that it was written under is not written over by the next one") {
+  const temporary_directory directory;
+  const auto open = [&] { return *open_rocksdb(directory.path(), {"c", 256}); };
+  replace(*open(), large_part(1, "a/"));
+  std::filesystem::create_hard_link(largest_file(directory.path(), ".sst"), directory.path() / "next.rows");
+  replace(*open(), large_part(2, "other/"));
+  const auto disk = open_rocksdb(directory.path(), {"c", 256});
+  REQUIRE(disk);
+  const auto loaded = (*disk)->load(1);
+  REQUIRE(loaded);
+  CHECK(loaded->entries.size() == large_part(1, "a/").mutations.size());
+}
+
+TEST_CASE("RocksDB's own log may be cut short by a crash, but damage in it takes no synced write back") {
+  const temporary_directory directory;
+  {
+    const auto disk = *open_rocksdb(directory.path(), {"c", 256});
+    for (const auto& write : {sample(1, 1), sample(1, 2), sample(1, 3)})
+      REQUIRE(disk->write({&write, 1}, true));
+  }
+  const auto log = largest_file(directory.path(), ".log");
+  const auto size = std::filesystem::file_size(log);
+  SECTION("cut short") {
+    std::filesystem::resize_file(log, size - 10);
+    const auto disk = open_rocksdb(directory.path(), {"c", 256});
+    REQUIRE(disk);
+    CHECK((*disk)->load(1)->index == 2);
+  }
+  SECTION("damaged") {
+    std::fstream{log, std::ios::in | std::ios::out | std::ios::binary}.seekp(static_cast<std::streamoff>(size / 2))
+        << "damage";
+    const auto disk = open_rocksdb(directory.path(), {"c", 256});
+    REQUIRE_FALSE(disk);
+    CHECK_THAT(disk.error().message, Catch::Contains("Corruption"));
+  }
 }
 
 TEST_CASE("another directory is another incarnation") {

@@ -321,6 +321,9 @@ private:
   expected<void, engine_failure> ingest(std::span<const slot_write> writes, const pause& between,
                                         const placing& place) {
     const auto path = directory_ + "/next.rows";
+    // RocksDB moves it by a link and an unlink. After a crash between the two it is a second name of a live table.
+    if (std::error_code fault; !std::filesystem::remove(path, fault) && fault)
+      return unexpected{failure("can't write", rocksdb::Status::IOError(path, fault.message()))};
     const auto use = merges_->has_lookups(std::chrono::steady_clock::now()) ? file_use::lookups : file_use::merge;
     auto status = write_sorted_file(*db_, path, use, writes, place, between);
     rocksdb::IngestExternalFileOptions how;
@@ -421,6 +424,8 @@ rocksdb::Options make_options(std::size_t cache_bytes) {
   rocksdb::Options options;
   options.env = &engine_env();
   options.create_if_missing = true;
+  // By default it would go back to the time before a damaged record, and a register would tell of former members.
+  options.wal_recovery_mode = rocksdb::WALRecoveryMode::kTolerateCorruptedTailRecords;
   options.write_buffer_size = write_buffer_bytes;
   options.info_log = std::make_shared<complaints>();
   // Statistics dumps are timers; an idle node has none that it does not need.
