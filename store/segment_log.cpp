@@ -185,6 +185,10 @@ expected<void, log_failure> segment_log::recover(const std::function<void(log_re
       return removed;
     segments_.pop_back();
   }
+  // A process that was killed before its sync has left records in a cache, which count as durable from now on.
+  if (!segments_.empty())
+    if (auto synced = disk_->sync(name_of(segments_.back().sequence)); !synced)
+      return synced;
   // Never on in a segment with a torn tail: what is left of it behind new records could pass for records.
   return roll();
 }

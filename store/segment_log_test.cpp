@@ -323,3 +323,18 @@ TEST_CASE("a full disk ends a log on real files with a sentence that says so") {
   CHECK(contains(result.error().message, "0000000000000001.log"));
   CHECK(started.log->sync().error().message == result.error().message);
 }
+
+TEST_CASE("segment_log keeps what it has once given back, also if that had never been synced") {
+  unsafe_files files;
+  auto killed = reopen(files);
+  killed.log->append(1, 1, text(std::string(3000, 'r')));
+  files.calls_left = 1; // the write
+  REQUIRE_FALSE(killed.log->sync());
+  files.calls_left.reset();
+  REQUIRE(reopen(files).records.size() == 1);
+  std::mt19937_64 rolls{1};
+  files.lose_power(rolls);
+  const auto again = reopen(files);
+  REQUIRE(again.log);
+  CHECK(again.records.size() == 1);
+}

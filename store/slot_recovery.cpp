@@ -55,8 +55,11 @@ expected<recovered_slot, std::string> slot_recovery::join(slot_id slot, slot_ima
   // A snapshot took the place of this log, and the mark that says so was lost: what follows the point where they part
   // is no continuation of the state.
   const auto same = std::ranges::find_if(log.entries, [&](const auto& one) { return one->at.index == at.index; });
-  if (same != log.entries.end() && (*same)->at.epoch != at.epoch)
+  const bool ends_before = !log.entries.empty() && log.entries.back()->at.index < at.index;
+  if (ends_before || (same != log.entries.end() && (*same)->at.epoch != at.epoch)) {
+    missing_marks_.push_back({slot, at.index, encode(log_payload{log_install{at}})});
     return out;
+  }
   std::erase_if(log.entries, [&](const auto& one) { return one->at.index <= at.index; });
   if (!log.entries.empty() && log.entries.front()->at.index != at.index + 1)
     return what("entries between " + std::to_string(at.index) + " and " +

@@ -1,7 +1,7 @@
 #pragma once
 // What the replicas of a node start from: the records of its log, joined with the state its engine has.
 //
-// Use: feed add() to segment_log::open, then ask join() for each slot. Pure value.
+// Use: feed add() to segment_log::open, then ask join() for each slot, and sync missing_marks() to the log. Pure value.
 
 #include "store/engine.hpp"
 #include "store/replica_events.hpp"
@@ -23,6 +23,9 @@ public:
   [[nodiscard]] expected<recovered_slot, std::string> join(slot_id slot, slot_image state);
   /// Slots that have anything in the log, ascending.
   [[nodiscard]] std::vector<slot_id> slots() const;
+  /// For the joined slots whose state has left their log behind. Without these, the next start would take what is
+  /// written from now on for the rest of that log.
+  [[nodiscard]] const std::vector<log_record>& missing_marks() const noexcept { return missing_marks_; }
 
 private:
   struct tail {
@@ -32,6 +35,7 @@ private:
     std::string fault;
   };
   std::map<slot_id, tail> tails_;
+  std::vector<log_record> missing_marks_;
 };
 
 } // namespace glocal::store

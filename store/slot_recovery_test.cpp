@@ -74,6 +74,21 @@ TEST_CASE("a log that a snapshot replaced is void") {
   }
 }
 
+TEST_CASE("what is written behind a log that the state has left behind is there at the next start") {
+  const auto state = GENERATE(log_position{2, 2}, log_position{2, 3}, log_position{2, 9}, log_position{1, 3});
+  slot_recovery first;
+  first.add(record(log_write{std::nullopt, {noop(1, 1), noop(1, 2), noop(1, 3)}}));
+  auto next = first;
+  REQUIRE(first.join(1, state_at(state)));
+  CHECK(first.missing_marks().empty() == (state.epoch == 1));
+  for (const auto& mark : first.missing_marks())
+    next.add(mark);
+  next.add(record(log_write{std::nullopt, {noop(2, state.index + 1)}}));
+  const auto slot = next.join(1, state_at(state));
+  REQUIRE(slot);
+  CHECK(positions(slot->log) == list{{2, state.index + 1}});
+}
+
 TEST_CASE("a hole between state and log is an error that says what to do") {
   slot_recovery log;
   log.add(record(log_write{std::nullopt, {noop(1, 7)}}));

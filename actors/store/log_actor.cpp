@@ -143,6 +143,10 @@ caf::result<messages::loaded_slots> log_actor::load(const std::vector<store::slo
     if (held)
       out.slots.emplace(slot, std::move(*joined));
   }
+  for (const auto& mark : recovery.missing_marks())
+    log_->append(mark.slot, mark.last, mark.payload);
+  if (auto synced = log_->sync(); !synced)
+    return refuse(synced.error().message);
   return out;
 }
 

@@ -237,3 +237,29 @@ TEST_CASE("whatever an operator does, and however little they wait, the store se
   INFO("replay: GLOCAL_SEED=" << seed << " actors_store_test \"whatever an operator does*\"");
   operator_story{static_cast<unsigned>(seed)}.play(8);
 }
+
+TEST_CASE("a node that was killed between a snapshot and its mark in the log starts more than once") {
+  resized_cluster cluster{{3, 3}};
+  auto& disks = cluster.hosts.at("s2").disks;
+  const auto write = [&] {
+    for (int i = 0; i < 3; ++i)
+      REQUIRE(cluster.op(store::put_op{store::table::user, "k", std::to_string(i)}));
+  };
+  write();
+  auto earlier_state = disks.state->slots;
+  const auto earlier_log = *disks.log;
+  write();
+  cluster.sim.advance(2min); // the engine has it
+  cluster.kill("s2");
+  const auto slot = store::slot_of(store::table::user, "k", cluster.ring->slot_count());
+  earlier_state[slot] = disks.state->slots.at(slot);
+  disks.state->slots = earlier_state;
+  *disks.log = earlier_log;
+  for (int life = 0; life < 2; ++life) {
+    cluster.sim.advance(3s);
+    cluster.start("s2");
+    cluster.await_whole();
+    write();
+    cluster.kill("s2");
+  }
+}
