@@ -129,21 +129,34 @@ void eid_view::count_rlocs(const place& row, int by) {
   if (row.behind == far_end::edge && by > 0)
     mentions_.at(row.rloc).node = row.node;
   for (const auto& rloc : row.site_rlocs)
-    count(rloc, &mentions::of_site, by);
+    count_site(row.tenant, rloc, by);
+}
+
+void eid_view::count_site(model::tenant_id tenant, const ip_address& rloc, int by) {
+  const bool is_known = (site_mentions_[{tenant, rloc}] += by) > 0;
+  if (!is_known)
+    site_mentions_.erase({tenant, rloc});
+  if (tenant != 0)
+    set_rloc(route_to_rloc(rloc, far_end::site, tenant), is_known);
+  count(rloc, &mentions::of_site, by);
 }
 
 void eid_view::count(const ip_address& rloc, int mentions::*as, int by) {
   auto& its = mentions_[rloc];
   its.*as += by;
+  const bool is_known = its.of_edge + its.of_site > 0;
+  const auto as_site = site_mentions_.contains({0, rloc}) ? far_end::site : far_end::unknown;
   // Nobody becomes a site by registering the address of an edge.
-  const auto route = route_to_rloc(rloc, its.of_edge > 0 ? far_end::edge : far_end::site);
-  if (its.of_edge + its.of_site > 0) {
-    const auto changed = rlocs_.set(route); // what is no unicast address sends nothing
-    have_rlocs_changed_ |= changed && *changed;
-    return;
-  }
-  mentions_.erase(rloc);
-  have_rlocs_changed_ |= rlocs_.erase(route.tenant, route.prefix);
+  set_rloc(route_to_rloc(rloc, its.of_edge > 0 ? far_end::edge : as_site), is_known);
+  if (!is_known)
+    mentions_.erase(rloc);
+}
+
+void eid_view::set_rloc(const eid_route& route, bool is_known) {
+  if (!is_known)
+    have_rlocs_changed_ |= rlocs_.erase(route.tenant, route.prefix);
+  else if (const auto changed = rlocs_.set(route)) // what is no unicast address sends nothing
+    have_rlocs_changed_ |= *changed;
 }
 
 std::shared_ptr<const eid_table> eid_view::changed_routes() {

@@ -82,6 +82,8 @@ private:
   void reroute(const tenant_eid& eid);
   void count_rlocs(const place& row, int by);
   void count(const ip_address& rloc, int mentions::*as, int by);
+  void count_site(model::tenant_id tenant, const ip_address& rloc, int by);
+  void set_rloc(const dataplane::eid_route& route, bool is_known);
 
   const std::string node_;
   /// By key: those of one EID follow each other.
@@ -92,6 +94,8 @@ private:
   std::uint64_t arrivals_ = 0;
   std::set<ip_address> trusted_;
   std::map<ip_address, mentions> mentions_;
+  /// mentions::of_site, by tenant.
+  std::map<std::pair<model::tenant_id, ip_address>, int> site_mentions_;
   dataplane::eid_editor routes_, rlocs_;
   bool have_routes_changed_ = true, have_rlocs_changed_ = true;
 };

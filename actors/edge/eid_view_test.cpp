@@ -30,10 +30,10 @@ struct viewer {
       routes = std::move(changed);
     return in_words(routes->lookup(tenant, parse_ip(address).value()));
   }
-  std::string sender(const char* rloc) {
+  std::string sender(const char* rloc, model::tenant_id tenant = 0) {
     if (auto changed = view.changed_rlocs())
       rlocs = std::move(changed);
-    return in_words(rlocs->lookup(0, parse_ip(rloc).value()));
+    return in_words(rlocs->lookup(tenant, parse_ip(rloc).value()));
   }
   static std::string in_words(const dataplane::eid_route* route) {
     if (route == nullptr)
@@ -119,6 +119,22 @@ TEST_CASE("an RLOC is known as long as something names it, and an edge's is no s
   it.put(of_edge("192.168.2.0/24", "dc1", "172.16.2.2"));
   CHECK(it.sender("10.0.3.2") == "none");
   CHECK(it.sender("172.16.2.2") == "edge 172.16.2.2");
+}
+
+TEST_CASE("an RLOC is a site's for the tenants that it has registered with") {
+  viewer it;
+  auto site = of_site("192.168.1.0/24", "10.0.3.2");
+  it.put(site);
+  site.tenant = 5;
+  it.put(site);
+  CHECK(it.sender("10.0.3.2") == "site 10.0.3.2");
+  it.erase("192.168.1.0/24");
+  CHECK(it.sender("10.0.3.2") == "unknown");
+  CHECK(it.sender("10.0.3.2", 5) == "site 10.0.3.2");
+  CHECK(it.sender("10.0.3.2", 6) == "none");
+  it.view.erase(model::keys::mapping(5, site.eid));
+  CHECK(it.sender("10.0.3.2") == "none");
+  CHECK(it.sender("10.0.3.2", 5) == "none");
 }
 
 TEST_CASE("a registration that is refreshed changes no table, and one more of the same site no RLOC") {

@@ -163,8 +163,12 @@ bool edge_switch::admit_from_underlay(const port_config& port, arrival& in) noex
     drop(in.frame, *bad);
     return false;
   }
-  const bool is_site = sender->is_site();
-  if (is_site && header.has_nsh) { // it would choose its own way past our functions
+  const bool is_site = sender->behind != far_end::edge;
+  const auto is_of_tenant = [&] {
+    const auto* known = known_rlocs_->lookup(header.instance_id, from);
+    return known != nullptr && known->is_site();
+  };
+  if (is_site && (header.has_nsh || !is_of_tenant())) { // by NSH it would choose its own way past our functions
     drop(in.frame, drop_reason::unknown_rloc);
     return false;
   }

@@ -52,8 +52,9 @@ struct eid_route {
 };
 
 /// What a table of known RLOCs has of one.
-[[nodiscard]] inline eid_route route_to_rloc(const ip_address& rloc, far_end behind = far_end::edge) noexcept {
-  return {0, ip_prefix::make(rloc, rloc.bits()), no_port, rloc, behind};
+[[nodiscard]] inline eid_route route_to_rloc(const ip_address& rloc, far_end behind = far_end::edge,
+                                             std::uint32_t tenant = 0) noexcept {
+  return {tenant, ip_prefix::make(rloc, rloc.bits()), no_port, rloc, behind};
 }
 
 enum class eid_table_error { duplicate_prefix, bad_tenant, bad_port, bad_rloc };

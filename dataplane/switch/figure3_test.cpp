@@ -426,3 +426,22 @@ TEST_CASE("a site gets past no function by what it says of itself") {
   CHECK(answer(network, {}).empty());
   CHECK(network.delivered.empty());
 }
+
+TEST_CASE("a site sends for no tenant but its own") {
+  figure3 network;
+  auto& edge = network.at("internet").edge;
+  const auto query = packet_builder{}.ip("192.168.1.7", "203.0.113.9").udp(5000, 53).build();
+  network.send_from_site("internet", query);
+  CHECK(network.delivered.size() == 1);
+  network.send_from_site("internet", query, {.instance_id = 2});
+  CHECK(edge.new_drops() == "unknown_rloc 1");
+
+  const auto rloc = parse_ip(site_rloc).value();
+  edge.order(set_known_rlocs{
+      eid_table::make({route_to_rloc(rloc, far_end::unknown), route_to_rloc(rloc, far_end::site, 2)}).value()});
+  network.send_from_site("internet", query); // it has an entry by now
+  CHECK(edge.new_drops() == "unknown_rloc 1");
+  network.send_from_site("internet", query, {.instance_id = 2});
+  CHECK(edge.new_drops() == "spoofed_source 1"); // let in, but that tenant has no such EID
+  CHECK(network.delivered.size() == 1);
+}

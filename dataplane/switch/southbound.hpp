@@ -103,6 +103,8 @@ struct set_mappings {
 /// The RLOCs that may send to this edge: what comes from others is not decapsulated. Replaces the former set.
 struct set_known_rlocs {
   /// Each as a route_to_rloc(). Traffic of a LISP site that is none of our edges is looked at as a host's is.
+  /// A site's stands once more under each other tenant that it may send for; under 0 it is `unknown` unless it may for
+  /// that.
   std::shared_ptr<const eid_table> table;
 };
 
