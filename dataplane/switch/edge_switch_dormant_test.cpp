@@ -96,6 +96,22 @@ TEST_CASE("a stray SYN does not cost a connection its time, and a close ends a d
   CHECK(dormant(it) == 0);
 }
 
+TEST_CASE("a RST ends a connection unless both of its ends go on") {
+  edge it;
+  establish(it, 1);
+  answer(it, 1, tcp_flag::rst | tcp_flag::ack);
+  say(it, 1);
+  const bool goes_on = GENERATE(false, true);
+  if (goes_on) {
+    answer(it, 1, tcp_flag::ack);
+    it.advance(10min);
+    REQUIRE(dormant(it) == 1);
+    say(it, 1, tcp_flag::rst);
+  }
+  it.advance(3s);
+  CHECK(std::get<flow_removed>(it.events().at(0)).why == removal::closed);
+}
+
 TEST_CASE("a hard time-out ends a dormant connection, and 3-tuples are never dormant") {
   auto config = bench::small();
   const bool is_hard = GENERATE(true, false);

@@ -55,13 +55,14 @@ void edge_switch::follow_connection(std::uint32_t index, std::uint8_t tcp_flags,
     return;
   auto& used = flows_[index];
   const bool was_closed = used.is_closed();
-  if ((tcp_flags & tcp_flag::rst) != 0)
-    used.tcp_state |= flow::both_closed;
+  const auto assumed = assumed_tcp_state(used.eid_generation == eid_generation_ ? used.routes[1] : nullptr);
+  if ((tcp_flags & tcp_flag::rst) != 0) // where it is a reply, replies are seen and need not be assumed
+    used.tcp_state = static_cast<std::uint8_t>((used.tcp_state & flow::both_closed) | flow::sent_rst |
+                                               (way == direction::forward ? assumed : 0));
   else if ((tcp_flags & tcp_flag::fin) != 0)
     used.tcp_state |= static_cast<std::uint8_t>(flow::sent_fin << static_cast<unsigned>(way));
   else if (may_begin_connection(ip_protocol::tcp, tcp_flags) && !used.is_established())
-    // The tuple may be used again (RFC 9293 section 3.6.1).
-    used.tcp_state = assumed_tcp_state(used.eid_generation == eid_generation_ ? used.routes[1] : nullptr);
+    used.tcp_state = assumed; // the tuple may be used again (RFC 9293 section 3.6.1)
   if (used.is_closed() && !was_closed)
     flows_.schedule(index, now_ns_ + to_ns(config_.closed_linger));
 }

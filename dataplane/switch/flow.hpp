@@ -28,6 +28,8 @@ struct alignas(64) flow {
   /// Of `tcp_state`; those of the reverse direction are the next higher bits.
   static constexpr std::uint8_t sent_fin = 1, sent_ack = 4;
   static constexpr std::uint8_t both_closed = 3 * sent_fin, both_acknowledged = 3 * sent_ack;
+  /// Of either end; `sent_ack` is of the time since.
+  static constexpr std::uint8_t sent_rst = 16;
 
   std::uint64_t last_used_ns = 0, packets = 0, bytes = 0;
   /// By direction, where its packets end; valid while eid_generation is the table's.
@@ -44,12 +46,17 @@ struct alignas(64) flow {
   /// Of the path it is counted on; `no_account` when it is another edge's to count.
   std::uint16_t account = no_account;
   kind what = kind::free;
-  /// What each end has sent. RST counts as both ends' FIN.
+  /// What each end has sent.
   std::uint8_t tcp_state = 0;
 
-  [[nodiscard]] bool is_closed() const noexcept { return (tcp_state & both_closed) == both_closed; }
+  /// A RST after which both ends go on was a stray or forged one, which its receiver has ignored (RFC 7857
+  /// section 2.2).
+  [[nodiscard]] bool is_closed() const noexcept {
+    return (tcp_state & both_closed) == both_closed ||
+           ((tcp_state & sent_rst) != 0 && (tcp_state & both_acknowledged) != both_acknowledged);
+  }
   /// Each end has heard the other, and none has begun to close: no scan and no flood of SYNs gets so far.
-  [[nodiscard]] bool is_established() const noexcept { return tcp_state == both_acknowledged; }
+  [[nodiscard]] bool is_established() const noexcept { return (tcp_state & ~sent_rst) == both_acknowledged; }
 };
 static_assert(sizeof(flow) == 64);
 
