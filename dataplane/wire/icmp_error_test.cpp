@@ -122,3 +122,11 @@ TEST_CASE("what must not be reported is not") {
   CHECK_FALSE(may_be_reported(
       parsed(packet_builder{}.ip("10.1.0.7", "10.1.0.8").raw(ip_protocol::icmp, bytes(8, std::byte{5})).build())));
 }
+
+TEST_CASE("an error about a fragment of IPv6 is of its packet's flow, if it is the first") {
+  const auto whole = packet_builder{}.ip("2001:db8::7", "2001:db8:1::9").udp(5000, 53).payload(bytes(3000)).build();
+  const auto said = parsed(error_about(fragment_of(whole, 7, 0, 1448), "2001:db8::1"));
+  CHECK(said.is_icmp_error);
+  CHECK(said.tuple == parsed(whole).tuple.reversed());
+  CHECK_FALSE(parsed(error_about(fragment_of(whole, 7, 1448, 1448), "2001:db8::1")).is_icmp_error);
+}

@@ -21,6 +21,19 @@ enum next_header : std::uint8_t {
   shim6 = 140,
 };
 
+bool is_extension(std::uint8_t next) noexcept {
+  return next == hop_by_hop || next == routing || next == fragment_header || next == authentication ||
+         next == destination_options || next == mobility || next == host_identity || next == shim6;
+}
+
+/// REQUIRES: 8 bytes are there, which is the least that one has.
+std::size_t bytes_of_extension(std::uint8_t kind, const std::byte* extension) noexcept {
+  if (kind == fragment_header)
+    return 8;
+  const std::size_t length = load_u8(extension + 1);
+  return kind == authentication ? (length + 2) * 4 : (length + 1) * 8; // RFC 4302 section 2.2
+}
+
 /// REQUIRES: `out` is clear. Two functions, because a copy of constant size is one or two moves.
 void read_v4_address(const std::byte* at, ip_address& out) noexcept {
   std::memcpy(out.octets.data(), at, 4);
@@ -81,6 +94,15 @@ void parse_quotation(byte_view quoted, parsed_packet& out) noexcept {
     about.protocol = load_u8(quoted.data() + 6);
     read_v6_address(quoted.data() + 8, about.source);
     read_v6_address(quoted.data() + 24, about.destination);
+    for (int walked = 0; is_extension(about.protocol); ++walked) {
+      if (walked == max_ipv6_extensions || quoted.size() < at + 8)
+        return;
+      const auto* extension = quoted.data() + at;
+      if (about.protocol == fragment_header && (load_be16(extension + 2) & 0xfff8) != 0)
+        return;
+      at += bytes_of_extension(about.protocol, extension);
+      about.protocol = load_u8(extension);
+    }
   }
   // Who is told must be who sent it; an error in the name of nobody is no error.
   if (about.source != out.tuple.destination || is_martian_source(out.tuple.source))
@@ -256,16 +278,12 @@ drop_verdict parse_ipv6(byte_view l3, parsed_packet& out) noexcept {
   for (int walked = 0;; ++walked) {
     out.tuple.protocol = next;
     out.l4_offset = static_cast<std::uint16_t>(out.l3_offset + at);
-    const bool is_extension = next == hop_by_hop || next == routing || next == fragment_header ||
-                              next == authentication || next == destination_options || next == mobility ||
-                              next == host_identity || next == shim6;
-    if (!is_extension)
+    if (!is_extension(next))
       return parse_l4(l3.subspan(at, total - at), out);
-    // Every extension header is 8 bytes at least.
     if (walked == max_ipv6_extensions || total - at < 8)
       return drop_reason::bad_ip_extension;
     const auto* extension = l3.data() + at;
-    std::size_t extension_bytes = 8;
+    const auto extension_bytes = bytes_of_extension(next, extension);
     if (next == fragment_header) {
       const auto fragmentation = load_be16(extension + 2);
       const auto offset = static_cast<std::uint16_t>(fragmentation & 0xfff8);
@@ -281,10 +299,6 @@ drop_verdict parse_ipv6(byte_view l3, parsed_packet& out) noexcept {
         note_payload(data.size(), out);
         return {};
       }
-    } else if (next == authentication) {
-      extension_bytes = (std::size_t{load_u8(extension + 1)} + 2) * 4; // RFC 4302 section 2.2
-    } else {
-      extension_bytes = (std::size_t{load_u8(extension + 1)} + 1) * 8;
     }
     if (next == routing && load_u8(extension + 2) == 0)
       return drop_reason::source_route;
