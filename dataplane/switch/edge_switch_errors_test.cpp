@@ -275,3 +275,14 @@ TEST_CASE("an edge amid a chain passes the underlay's word back, also to a sourc
   it.receive(under, underlay_says(sent.frame, icmp_error::packet_too_big));
   CHECK(errors_of(it) == flows{"1: 64:ff9b::c000:1fe says 2 1456 about udp [2001:db8:1::7]:1 > [2001:db8:9::9]:2"});
 }
+
+TEST_CASE("an error in pieces takes no fragment of a service's packet past its chain") {
+  edge it;
+  it.receive(host, packet_builder{}.ip("10.1.0.7", "203.0.113.9").tcp(5000, 81).build());
+  REQUIRE(it.sent().size() == 1);
+  const auto decoy = error_of("10.1.0.7", packet_builder{}.ip("203.0.113.9", "10.1.0.7").tcp(81, 5000));
+  it.receive(host, fragment_of(decoy, 7, 0, 40));
+  it.receive(host, fragment_of(long_request(100).build(), 7, 40, 9999));
+  CHECK(it.sent().empty());
+  CHECK(it.new_drops() == "fragment 1");
+}

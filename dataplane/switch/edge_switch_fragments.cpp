@@ -8,7 +8,14 @@ namespace glocal::dataplane {
 /// False when the fragment waits or is dropped.
 bool edge_switch::admit_fragment(arrival& in) noexcept {
   using table = fragment_table<arrival>;
-  const auto answer = fragments_.meet(in.where, in.parsed, now_ns_);
+  // Its tuple is that of what it quotes, and fragments of that protocol would follow it. An honest one fits any link
+  // (RFC 1812 section 4.3.2.3, RFC 4443 section 2.4).
+  if (in.parsed.is_icmp_error) {
+    drop(in.frame, drop_reason::fragment);
+    return false;
+  }
+  const auto give_way = [this](std::uint32_t packet) { drop_fragments(packet); };
+  const auto answer = fragments_.meet(in.where, in.parsed, now_ns_, give_way);
   switch (answer.what) {
   case table::verdict::goes_on:
     if (answer.releases)
@@ -17,7 +24,7 @@ bool edge_switch::admit_fragment(arrival& in) noexcept {
       fragments_.close_if_whole(answer.packet);
     return true;
   case table::verdict::waits:
-    if (fragments_.hold(answer.packet, in)) {
+    if (fragments_.hold(answer.packet, in, now_ns_, give_way)) {
       note_held();
       return false;
     }

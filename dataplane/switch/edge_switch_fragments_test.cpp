@@ -114,8 +114,9 @@ TEST_CASE("no byte of a packet passes twice") {
 
 TEST_CASE("fragments whose first never comes are dropped in time, and a port can't take all the room") {
   auto config = bench::small();
-  config.fragmented_packets = 8;
-  config.held_fragments = 6;
+  const bool has_few_packets = GENERATE(true, false);
+  config.fragmented_packets = has_few_packets ? 8 : 64;
+  config.held_fragments = has_few_packets ? 64 : 8;
   edge it{config};
   const auto whole = long_query().build();
   for (std::uint32_t id = 0; id < 8; ++id)
@@ -136,6 +137,47 @@ TEST_CASE("fragments whose first never comes are dropped in time, and a port can
     for (const auto& part : pieces(long_query(), id))
       it.receive(host, part);
   CHECK(it.new_drops() == "none");
+}
+
+TEST_CASE("packets that are never whole give way to those of others") {
+  auto config = bench::small();
+  config.fragmented_packets = config.held_fragments = 8;
+  edge it{config};
+  const auto whole = long_query().build();
+  SECTION("first fragments") {
+    for (std::uint32_t id = 100; id < 120; ++id)
+      it.receive(host, fragment_of(whole, id, 0, 8));
+  }
+  SECTION("later ones of many packets") {
+    for (std::uint32_t id = 100; id < 120; ++id)
+      it.receive(host, fragment_of(whole, id, 8, 8));
+  }
+  SECTION("later ones of a single packet") {
+    for (std::uint16_t offset = 8; offset < 160; offset += 8)
+      it.receive(host, fragment_of(whole, 100, offset, 8));
+  }
+  (void)it.sent();
+  it.advance(std::chrono::milliseconds{10});
+  const auto parts = pieces(long_query(5001));
+  it.receive_burst(host, {parts[2], parts[1]});
+  it.advance(std::chrono::milliseconds{10});
+  std::vector<bytes> burst{parts[0]};
+  for (std::uint32_t id = 200; id < 220; ++id) // it does not give way itself once it is whole
+    burst.push_back(fragment_of(whole, id, 8, 8));
+  it.receive_burst(host, burst);
+  CHECK(offsets(it, under) == places{0, 2400, 1200});
+  it.advance(config.fragment_timeout);
+  CHECK(it.channel.statistics().held_now.value() == 0);
+}
+
+TEST_CASE("one packet more than there is room for costs no other") {
+  auto config = bench::small();
+  config.fragmented_packets = 8; // five for a port
+  edge it{config};
+  for (std::size_t part = 0; part < 3; ++part)
+    for (std::uint32_t id = 0; id < 6; ++id)
+      it.receive(host, pieces(long_query(), id)[part]);
+  CHECK(offsets(it, under).size() == 15);
 }
 
 TEST_CASE("what is for the edge itself has to come whole") {

@@ -6,8 +6,10 @@
 // fragment that overlaps what has passed is refused, so that nobody can show one header to the rules and another to the
 // host (RFC 1858, RFC 3128, RFC 5722). RFC 8900 advises against relying on fragments; where somebody does, they work.
 //
-// Bounds: packets, waiting fragments, and one time-out for both. A port has at most as many packets as are free, so
-// that some are left whoever floods. Threading: one thread. Only the constructor allocates.
+// Bounds: packets, waiting fragments, and one time-out for both. A port has at most as many of either as are free, so
+// that some are left whoever floods; the overlay counts as one port. Within that share the oldest packet gives way:
+// fragments come close together, so it is one that will never be whole.
+// Threading: one thread. Only the constructor allocates.
 
 #include "base/hash.hpp"
 #include "dataplane/switch/hash_index.hpp"
@@ -33,9 +35,9 @@ class fragment_table {
 public:
   explicit fragment_table(const fragment_limits& limits)
       : packets_(limits.packets), index_{limits.packets},
-        by_port_(max_ports + std::size_t{1}), waiting_{{.holds = limits.packets,
-                                                        .items = limits.held,
-                                                        .timeout_ns = limits.timeout_ns}} {}
+        shares_(max_ports + std::size_t{1}), waiting_{{.holds = limits.packets,
+                                                       .items = limits.held,
+                                                       .timeout_ns = limits.timeout_ns}} {}
 
   enum class verdict : std::uint8_t {
     /// `fragment` has the tuple and flags of its packet now.
@@ -52,12 +54,14 @@ public:
     bool releases = false;
   };
 
-  /// REQUIRES: fragment.is_fragment. `where` it came in.
-  [[nodiscard]] answer meet(place where, parsed_packet& fragment, std::uint64_t now_ns) noexcept {
+  /// REQUIRES: fragment.is_fragment, and it is no ICMP error. `where` it came in.
+  /// @param drop `drop(packet)` is to take() all of one that gives way, and close() it.
+  template <class Drop>
+  [[nodiscard]] answer meet(place where, parsed_packet& fragment, std::uint64_t now_ns, const Drop& drop) noexcept {
     const identity who{where, fragment.tuple.source, fragment.tuple.destination, fragment.fragment_id,
                        fragment.kind == packet_kind::ipv4 ? fragment.tuple.protocol : std::uint8_t{0}};
     auto slot = index_.find(who.hash(), [&](std::uint32_t candidate) { return packets_[candidate].who == who; });
-    if (slot == none && (slot = open(who, now_ns)) == none)
+    if (slot == none && (slot = open(who, now_ns, drop)) == none)
       return {};
     auto& packet = packets_[slot];
     if (!packet.take(fragment))
@@ -73,12 +77,25 @@ public:
     return {verdict::goes_on, slot};
   }
 
-  /// False when there is no room.
-  [[nodiscard]] bool hold(std::uint32_t packet, const Item& fragment) noexcept {
-    return waiting_.append(packet, fragment) == holds::outcome::held;
+  /// False when there is no room. @param drop as of meet().
+  template <class Drop>
+  [[nodiscard]] bool hold(std::uint32_t packet, const Item& fragment, std::uint64_t now_ns, const Drop& drop) noexcept {
+    auto& its = share_of(packets_[packet].who);
+    while (its.held > waiting_.free_items())
+      if (!evict_oldest(its, packet, now_ns, drop))
+        return false;
+    if (waiting_.append(packet, fragment) != holds::outcome::held)
+      return false;
+    ++its.held;
+    return true;
   }
   /// One that waits, which gives it up; nothing when there is none (any more).
-  [[nodiscard]] std::optional<Item> take(std::uint32_t packet) noexcept { return waiting_.take(packet); }
+  [[nodiscard]] std::optional<Item> take(std::uint32_t packet) noexcept {
+    auto out = waiting_.take(packet);
+    if (out)
+      --share_of(packets_[packet].who).held;
+    return out;
+  }
   /// Gives `fragment` what the first had. REQUIRES: the first came.
   void describe(std::uint32_t packet, parsed_packet& fragment) const noexcept { packets_[packet].describe(fragment); }
 
@@ -92,7 +109,10 @@ public:
   void close(std::uint32_t packet) noexcept {
     auto& gone = packets_[packet];
     index_.erase(gone.who.hash(), packet);
-    --by_port_[gone.share()];
+    auto& its = share_of(gone.who);
+    (gone.older == none ? its.oldest : packets_[gone.older].newer) = gone.newer;
+    (gone.newer == none ? its.newest : packets_[gone.newer].older) = gone.older;
+    --its.packets;
     waiting_.close(packet);
   }
 
@@ -105,6 +125,9 @@ public:
 private:
   /// Offsets count units of eight bytes (RFC 791).
   static constexpr std::size_t unit_bytes = 8, max_units = 65'536 / unit_bytes;
+  /// For so long the rest of a packet is likely to come. If it gave way, that rest would take the place of the next
+  /// packet, and so on through all of them.
+  static constexpr std::uint64_t young_ns = 10'000'000;
 
   struct identity {
     place where;
@@ -121,15 +144,14 @@ private:
 
   struct original_packet {
     identity who{};
+    /// Among those of its share.
+    std::uint32_t older = none, newer = none;
     parsed_packet first{};
     bool has_first = false;
     /// Of the whole packet, known from its last fragment; and those that have passed or wait.
     std::uint32_t units = 0, seen = 0;
     std::bitset<max_units> covered{};
 
-    [[nodiscard]] std::size_t share() const noexcept {
-      return who.where.is_port() ? who.where.port() : std::size_t{max_ports};
-    }
     /// False, and no change, when some of it was there or it contradicts what was.
     [[nodiscard]] bool take(const parsed_packet& fragment) noexcept {
       const auto begin = std::uint32_t{fragment.fragment_offset} / unit_bytes;
@@ -152,23 +174,45 @@ private:
       fragment.tcp_flags = first.tcp_flags;
       fragment.icmp_type = first.icmp_type;
       fragment.icmp_code = first.icmp_code;
-      fragment.is_icmp_error = first.is_icmp_error;
     }
   };
 
-  [[nodiscard]] std::uint32_t open(const identity& who, std::uint64_t now_ns) noexcept {
-    const auto share = who.where.is_port() ? who.where.port() : std::size_t{max_ports};
-    if (by_port_[share] > waiting_.free_holds())
+  /// What has come by one port.
+  struct share {
+    std::size_t packets = 0, held = 0;
+    std::uint32_t oldest = none, newest = none;
+  };
+  [[nodiscard]] share& share_of(const identity& who) noexcept {
+    return shares_[who.where.is_port() ? who.where.port() : std::size_t{max_ports}];
+  }
+
+  /// False when it is `needed`, or young, or its fragments are about to be let go. REQUIRES: the share has a packet.
+  template <class Drop>
+  [[nodiscard]] bool evict_oldest(const share& of, std::uint32_t needed, std::uint64_t now_ns,
+                                  const Drop& drop) noexcept {
+    if (of.oldest == needed || now_ns - waiting_.opened_ns(of.oldest) < young_ns ||
+        (packets_[of.oldest].has_first && waiting_.count(of.oldest) > 0))
+      return false;
+    drop(of.oldest);
+    return true;
+  }
+
+  template <class Drop>
+  [[nodiscard]] std::uint32_t open(const identity& who, std::uint64_t now_ns, const Drop& drop) noexcept {
+    auto& its = share_of(who);
+    if (its.packets > waiting_.free_holds() && !evict_oldest(its, none, now_ns, drop))
       return none;
     const auto slot = waiting_.open(0, now_ns, packets_.size());
     if (slot == none)
       return none;
-    packets_[slot] = {.who = who};
+    packets_[slot] = {.who = who, .older = its.newest};
     if (!index_.insert(who.hash(), slot)) {
       waiting_.close(slot);
       return none;
     }
-    ++by_port_[share];
+    (its.newest == none ? its.oldest : packets_[its.newest].newer) = slot;
+    its.newest = slot;
+    ++its.packets;
     return slot;
   }
 
@@ -177,8 +221,8 @@ private:
   /// By their slot in `waiting_`, which has one for each packet, whether something waits or not.
   std::vector<original_packet> packets_;
   hash_index index_;
-  /// How many packets came by a port; those of the overlay last.
-  std::vector<std::size_t> by_port_;
+  /// By port; that of the overlay last.
+  std::vector<share> shares_;
   holds waiting_;
 };
 

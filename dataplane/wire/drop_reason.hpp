@@ -32,7 +32,7 @@ enum class drop_reason : std::uint8_t {
   ip_options,       ///< IPv4 options
   bad_ip_extension, ///< IPv6 extension headers cut short or too many
   source_route,     ///< IPv6 routing header type 0 (RFC 5095)
-  fragment,         ///< of an overlay packet, or of one to the edge itself, which puts nothing together
+  fragment,         ///< of an overlay packet, an ICMP error, or one to the edge itself, which puts nothing together
   fragment_overlap, ///< has bytes that a fragment before it had, or contradicts where its packet ends (RFC 5722)
   fragment_unknown, ///< its first fragment did not come in time, or there was no room to wait for it
   ttl_expired,      ///< TTL or hop limit would reach 0 here
