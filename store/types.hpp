@@ -223,6 +223,8 @@ inline constexpr std::size_t value_bytes = std::size_t{256} << 10;
 inline constexpr std::size_t batch_operations = 4096;
 /// With 64 B of framing per operation a full batch still fits the 1 MiB body of a frame.
 inline constexpr std::size_t batch_bytes = std::size_t{512} << 10;
+/// Of the values that one call finds: 4,096 keys could else ask for a gigabyte.
+inline constexpr std::size_t found_bytes = std::size_t{16} << 20;
 inline constexpr std::size_t scan_page_entries = 1000;
 /// A page ends at this size even when fewer entries than asked for are in it; one value more still fits a frame.
 inline constexpr std::size_t scan_page_bytes = std::size_t{512} << 10;

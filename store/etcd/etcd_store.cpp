@@ -49,6 +49,8 @@ struct etcd_store::call {
   batch_callback done;
   std::vector<op_result> results;
   std::size_t open = 0;
+  /// Of values among `results`.
+  std::size_t found_bytes = 0;
   std::optional<store_error> fault;
   timestamp deadline;
 };
@@ -143,10 +145,10 @@ std::shared_ptr<etcd_store::flight> etcd_store::take_flight(std::size_t lane) {
   const auto now = std::chrono::steady_clock::now();
   while (!queue.empty() && out->items.size() < (queue.front().goes_with_few ? most_of_large_rows : most_in_flight)) {
     auto& next = queue.front();
-    if (next.owner->deadline <= now) {
-      const auto late = std::move(next);
+    if (const bool is_full = next.owner->found_bytes > limits::found_bytes; is_full || next.owner->deadline <= now) {
+      const auto unsent = std::move(next);
       queue.pop_front();
-      fail(late, store_error::unavailable);
+      fail(unsent, is_full ? store_error::too_large : store_error::unavailable);
       continue;
     }
     const auto in = table_of(next.op);
@@ -229,6 +231,7 @@ void etcd_store::fail_late(std::size_t lane) {
 }
 
 void etcd_store::finish(const item& one, op_result result) {
+  one.owner->found_bytes += result.found ? result.found->value.size() : 0;
   one.owner->results[one.place] = std::move(result);
   settle(*one.owner);
 }
@@ -319,7 +322,10 @@ void etcd_store::scan_on(const std::shared_ptr<running_scan>& scan) {
             return scan_on(scan);
           }
           if (!got.found)
-            return end(got.why);
+            return end(got.is_refused && scan->next.at != 0 ? store_error::unavailable
+                                                            : got.why); // compacted meanwhile
+          if (scan->next.at == 0)                                       // a page is of one moment
+            scan->next.at = got.found->at;
           std::size_t bytes = 0;
           bool more = got.found->more;
           for (auto& row : got.found->rows) {

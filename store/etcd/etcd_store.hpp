@@ -133,6 +133,8 @@ private:
   void on_page(watch_id id, const std::shared_ptr<snapshot_page>& page);
   /// Adds it to the stream.
   void join(open_watch& watch);
+  /// For those that have joined. Later, while that would keep another one from ever becoming live.
+  void reopen_stream();
   void hear(watch_id id, std::vector<watch_event> events);
   void hear_created(watch_id id, revision at);
   /// @param is_first of a connection.
@@ -159,6 +161,10 @@ private:
   timestamp left_{};
   unsigned times_left_ = 0;
   bool has_spoken_ = false;
+  bool is_to_reopen_ = false;
+  /// And no heartbeat has come since. That its watches begin is no sign of life: an etcd without a leader begins them
+  /// too.
+  bool is_reopened_ = false;
   std::uint64_t ticks_ = 0;
   bool answers_ = true;
   counters counters_;

@@ -51,6 +51,18 @@ struct etcd_store::open_watch {
   /// Of joined ones that are not live: they are when the stream has come so far, some ticks after this one.
   std::optional<revision> live_at;
   std::uint64_t begun_at_tick = 0;
+  /// Each new connection begins that wait again; this is when the first one did.
+  std::uint64_t first_begun_at_tick = 0;
+
+  void await(revision at, std::uint64_t tick) noexcept {
+    if (!live_at)
+      first_begun_at_tick = tick;
+    live_at = at;
+    begun_at_tick = tick;
+  }
+  [[nodiscard]] bool is_starved() const noexcept {
+    return live_at && begun_at_tick >= first_begun_at_tick + ticks_to_live;
+  }
 };
 
 /// What of a snapshot is there.
@@ -176,9 +188,9 @@ void etcd_store::join(open_watch& watch) {
     const std::lock_guard lock{shared_->mutex};
     shared_->joined[watch.id] = {watch.id, watch.of, watch.prefix, watch.from};
   }
-  heard_ = now_;
   if (shared_->stream != 0)
-    return shared_->client->restart(shared_->stream, false);
+    return reopen_stream();
+  heard_ = now_;
   const auto on_line = [this, self = shared_](std::string_view line) {
     auto heard = etcd::decode_changes(line);
     if (!heard || !self->is_ours(heard->cluster))
@@ -233,6 +245,14 @@ void etcd_store::join(open_watch& watch) {
       on_line);
 }
 
+void etcd_store::reopen_stream() {
+  is_to_reopen_ = std::ranges::any_of(watches_, [](const auto& each) { return each.second->is_starved(); });
+  if (is_to_reopen_)
+    return;
+  is_reopened_ = true;
+  shared_->client->restart(shared_->stream, false);
+}
+
 void etcd_store::hear(watch_id id, std::vector<watch_event> events) {
   heard_ = now_;
   const auto at = watches_.find(id);
@@ -257,7 +277,8 @@ void etcd_store::hear(watch_id id, std::vector<watch_event> events) {
 }
 
 void etcd_store::hear_created(watch_id id, revision now_at) {
-  heard_ = now_;
+  if (!is_reopened_)
+    heard_ = now_;
   const auto at = watches_.find(id);
   if (at == watches_.end() || at->second->state != open_watch::phase::joined)
     return;
@@ -266,21 +287,20 @@ void etcd_store::hear_created(watch_id id, revision now_at) {
     return;
   if (now_at < watch.from)
     return become_live(watch);
-  watch.live_at = now_at;
-  watch.begun_at_tick = ticks_;
+  watch.await(now_at, ticks_);
 }
 
 void etcd_store::hear_heartbeat(revision at, bool is_first) {
   identity_.newest = std::max(identity_.newest, at);
   identity_.is_doubted |= is_first; // etcd may have been started again
   identify();
-  heard_ = now_;
+  is_reopened_ &= is_first;
+  if (!is_reopened_)
+    heard_ = now_;
   has_spoken_ = true;
   for (const auto& [id, watch] : watches_)
-    if (std::exchange(watch->awaits_heartbeat, false) && !watch->live && watch->state == open_watch::phase::joined) {
-      watch->live_at = at;
-      watch->begun_at_tick = ticks_;
-    }
+    if (std::exchange(watch->awaits_heartbeat, false) && !watch->live && watch->state == open_watch::phase::joined)
+      watch->await(at, ticks_);
   // One that began with a backlog is told of it by another part of etcd, within some tenths of a second: whole ticks.
   for (const auto id : [&] {
          std::vector<watch_id> ready;
@@ -337,6 +357,7 @@ bool etcd_store::leave_silent_stream() {
   if (now_ - heard_ <= settings_.silence_limit * (1 << doublings))
     return false;
   shared_->client->restart(shared_->stream, true);
+  is_reopened_ = is_to_reopen_ = false;
   left_ = heard_ = now_; // the next endpoint has as long
   times_left_ += std::exchange(has_spoken_, false) ? 1 : 0;
   return true;
@@ -367,6 +388,8 @@ void etcd_store::tick(timestamp now) {
     for (const auto& [id, watch] : watches_)
       watch->awaits_heartbeat = stays && (watch->live || watch->awaits_heartbeat);
   }
+  if (is_to_reopen_)
+    reopen_stream();
   for (const auto id : due)
     take_snapshot(id);
   for (const auto id : doubtful)

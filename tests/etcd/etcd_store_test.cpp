@@ -101,6 +101,43 @@ TEST_CASE("a watch of an etcd that says nothing is suspect after three seconds, 
   fixture.run_until([&] { return copy.last_mark() == watch_event::kind::live; });
 }
 
+TEST_CASE("watches that keep beginning hide no silence of etcd, and keep no other from becoming live") {
+  etcd_cluster etcd{1};
+  etcd_store_fixture fixture{etcd.endpoints()};
+  contract_copy copy;
+  (void)fixture.subject().watch(table::paths, "", [&](const watch_event& event) { copy.apply(event); });
+  fixture.run_until_idle();
+  const auto open_others_until = [&](watch_event::kind mark) {
+    fixture.run_until([&] {
+      fixture.etcd().unwatch(fixture.etcd().watch(table::user, "other", 1, [](const auto&) {}));
+      fixture.run_for(100ms);
+      return copy.last_mark() == mark;
+    });
+  };
+  etcd.at(0).stop();
+  open_others_until(watch_event::kind::suspect);
+  etcd.at(0).resume();
+  open_others_until(watch_event::kind::live);
+}
+
+TEST_CASE("the rows of a page are of one moment, though it takes several requests") {
+  const auto lab = new_cluster();
+  const auto& real = one_etcd().endpoints().front();
+  etcd_store_fixture writer{{real}, lab};
+  for (int i = 0; i < 20; ++i)
+    REQUIRE(writer.op(put_op{table::user, std::to_string(i), "v"}));
+  const liar overtaken{real, [&](auto&) {
+                         const auto key = glocal::to_base64(etcd::row_space{lab}.prefix_of(table::user) + "later");
+                         httplib::Client{real}.Post("/v3/kv/put", R"({"key":")" + key + R"(","value":"eQ=="})",
+                                                    "application/json");
+                       }};
+  etcd_store_fixture reader{{overtaken.endpoint()}, lab, 30s, false};
+  std::optional<std::size_t> found;
+  reader.subject().scan(table::user, "", 0, "", [&](const auto& page) { found = page ? page->entries.size() : 0; });
+  reader.run_until([&] { return found.has_value(); });
+  CHECK(found == 20U);
+}
+
 TEST_CASE("a watch that etcd has compacted away begins anew, and says so") {
   etcd_cluster etcd;
   const auto& at = etcd.endpoints();
@@ -312,6 +349,11 @@ TEST_CASE("gets that find more than one answer may have fail nobody else") {
   SECTION("but no write that is to happen at most once") {
     const auto results = execute(true);
     CHECK((!results && results.error() == store_error::timeout));
+  }
+  SECTION("nor more of them than a call may find") {
+    both.assign(100, both.front());
+    const auto results = execute(false);
+    CHECK((!results && results.error() == store_error::too_large));
   }
   SECTION("and no get that would find a later write") {
     both.push_back(put_op{table::user, "k", "later"});
