@@ -80,14 +80,25 @@ struct ScanReply {
 }
 
 struct LeaseRequest {
-  lease     @0 :UInt64;
-  ttlMillis @1 :UInt32;
-  action    @2 :UInt8;
+  lease         @0 :UInt64;
+  ttlMillis     @1 :UInt32;
+  action        @2 :UInt8;
+  unlessRevoked @3 :Bool;    # of a grant that stands for a renewal
+  sinceNanos    @4 :Int64;   # when the term began that is attested or renewed, by the clock of the node that is told
+}
+
+# By the monotonic clock of the node that answers (store/lease_witness.hpp).
+struct LeaseTestimony {
+  nowNanos   @0 :Int64;
+  sinceNanos @1 :Int64;
+  ttlMillis  @2 :UInt32;
+  attested   @3 :Bool;
 }
 
 struct LeaseReply {
   error @0 :UInt8;              # 0: done
   slots @1 :List(UInt16);       # for which slots the node could say so: those it is primary of
+  testimony @2 :LeaseTestimony;
 }
 
 struct SlotRevision {

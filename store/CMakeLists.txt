@@ -1,7 +1,7 @@
 # The federated store without actors. RocksDB stays behind rocksdb_engine*, generated types behind *codec*.cpp.
 glocal_library(glocal_store
   SOURCES checkpoint.cpp codec.cpp codec_parts.cpp engine.cpp erased_keys.cpp hash_ring.cpp incoming_snapshot.cpp
-          lease_book.cpp local_store.cpp log_disk.cpp log_entry.cpp memory_engine.cpp memory_register.cpp
+          lease_book.cpp lease_witness.cpp local_store.cpp log_disk.cpp log_entry.cpp memory_engine.cpp memory_register.cpp
           operation_list.cpp packed_command.cpp page_builder.cpp placement.cpp placement_codec.cpp read_ahead.cpp read_cache.cpp
           register_generation.cpp register_generation_codec.cpp replica.cpp
           replica_backup.cpp replica_catch_up.cpp replica_clients.cpp replica_codec.cpp replica_log.cpp replica_primary.cpp
@@ -11,7 +11,8 @@ glocal_library(glocal_store
   LINKS glocal_base glocal_schema RocksDB::rocksdb)
 
 glocal_test(store_test
-  SOURCES codec_test.cpp confirm_rounds_test.cpp due_heap_test.cpp engine_test.cpp few_test.cpp hash_ring_test.cpp local_store_test.cpp memory_register_test.cpp
+  SOURCES codec_test.cpp confirm_rounds_test.cpp due_heap_test.cpp engine_test.cpp few_test.cpp hash_ring_test.cpp
+          lease_witness_test.cpp local_store_test.cpp memory_register_test.cpp
           merge_pace_test.cpp packed_command_test.cpp page_builder_test.cpp placement_test.cpp read_cache_test.cpp register_generation_test.cpp
           replica_catch_up_test.cpp replica_codec_test.cpp replica_test.cpp rocksdb_engine_keys_test.cpp rocksdb_engine_merges_test.cpp
           segment_log_test.cpp shared_watches_test.cpp slot_recovery_test.cpp slot_state_test.cpp slot_table_test.cpp watch_merge_test.cpp

@@ -25,6 +25,18 @@ watch_record read_record(wire::WatchRecord::Reader in) {
   return {static_cast<watch_record::kind>(kind), read_slot(in.getSlot()), in.getRevision(), read_entry(in.getEntry())};
 }
 
+/// Of a monotonic clock: within 70 years of its start, so that no sum of three overflows.
+timestamp read_time(std::int64_t nanoseconds) {
+  constexpr auto most = std::int64_t{1} << 61;
+  if (nanoseconds < -most || nanoseconds > most)
+    throw refused{store_error::invalid};
+  return timestamp{std::chrono::nanoseconds{nanoseconds}};
+}
+
+std::int64_t nanoseconds_of(timestamp time) {
+  return std::chrono::nanoseconds{time.time_since_epoch()}.count();
+}
+
 /// More records than this do not fit a frame anyway.
 constexpr std::size_t max_records = 16384;
 /// Watches one client may have open at one node.
@@ -127,6 +139,8 @@ bytes encode(const lease_request& value) {
   root.setLease(value.lease);
   root.setTtlMillis(static_cast<std::uint32_t>(value.ttl.count()));
   root.setAction(static_cast<std::uint8_t>(value.action));
+  root.setUnlessRevoked(value.unless_revoked);
+  root.setSinceNanos(nanoseconds_of(value.since));
   return message.finish();
 }
 
@@ -154,6 +168,13 @@ bytes encode(const node_lease_reply& value) {
   auto root = message.initRoot<wire::LeaseReply>();
   root.setError(value.reply ? 0 : static_cast<std::uint8_t>(value.reply.error()));
   fill_slots(root.initSlots(static_cast<unsigned>(value.slots.size())), value.slots);
+  if (const auto& said = value.testimony) {
+    auto out = root.initTestimony();
+    out.setNowNanos(nanoseconds_of(said->now));
+    out.setSinceNanos(nanoseconds_of(said->term.since));
+    out.setTtlMillis(static_cast<std::uint32_t>(said->term.ttl.count()));
+    out.setAttested(said->is_attested);
+  }
   return message.finish();
 }
 
@@ -290,10 +311,12 @@ expected<scan_reply, store_error> decode_scan_reply(byte_view in) {
 expected<lease_request, store_error> decode_lease_request(byte_view in) {
   return decode<wire::LeaseRequest, lease_request>(in, [](wire::LeaseRequest::Reader root) {
     const lease_request out{root.getLease(), std::chrono::milliseconds{root.getTtlMillis()},
-                            static_cast<lease_action>(root.getAction())};
-    if (out.lease == 0 || out.action < lease_action::grant || out.action > lease_action::revoke)
+                            static_cast<lease_action>(root.getAction()), root.getUnlessRevoked(),
+                            read_time(root.getSinceNanos())};
+    if (out.lease == 0 || out.action < lease_action::grant || out.action > lease_action::attest)
       throw refused{store_error::invalid};
-    if (out.action == lease_action::grant && (out.ttl < limits::shortest_ttl || out.ttl > limits::longest_ttl))
+    const bool has_ttl = out.action == lease_action::grant || out.action == lease_action::attest;
+    if (has_ttl && (out.ttl < limits::shortest_ttl || out.ttl > limits::longest_ttl))
       throw refused{store_error::invalid};
     return out;
   });
@@ -305,6 +328,10 @@ expected<node_lease_reply, store_error> decode_lease_reply(byte_view in) {
     if (root.getError() != 0)
       out.reply = unexpected{read_error(root.getError())};
     out.slots = read_slots(root.getSlots());
+    if (const auto said = root.getTestimony(); root.hasTestimony())
+      out.testimony = {read_time(said.getNowNanos()),
+                       {read_time(said.getSinceNanos()), std::chrono::milliseconds{said.getTtlMillis()}},
+                       said.getAttested()};
     return out;
   });
 }

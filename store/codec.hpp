@@ -7,6 +7,7 @@
 
 #include "base/bytes.hpp"
 #include "base/expected.hpp"
+#include "store/lease_witness.hpp"
 #include "store/slot_state.hpp"
 #include "store/types.hpp"
 #include "store/watch_merge.hpp"
@@ -94,12 +95,20 @@ struct scan_part {
 };
 using scan_reply = expected<scan_part, store_error>;
 
-enum class lease_action : std::uint8_t { grant = 1, renew = 2, revoke = 3 };
+/// The last two are between a client and nodes only (store/lease_witness.hpp).
+enum class lease_action : std::uint8_t { grant = 1, renew = 2, revoke = 3, inquire = 4, attest = 5 };
 struct lease_request {
   lease_id lease = 0;
   std::chrono::milliseconds ttl{};
   lease_action action = lease_action::grant;
+  bool unless_revoked = false;
+  /// When the term began that is attested or renewed, by the node's clock. Revocations before it do not count.
+  timestamp since{};
 
+  /// A renewal that also holds at nodes which do not know the lease.
+  [[nodiscard]] static lease_request again(lease_id lease, std::chrono::milliseconds ttl) noexcept {
+    return {lease, ttl, lease_action::grant, true};
+  }
   bool operator==(const lease_request&) const = default;
 };
 using lease_reply = expected<void, store_error>;
@@ -107,6 +116,7 @@ using lease_reply = expected<void, store_error>;
 struct node_lease_reply {
   lease_reply reply{};
   std::vector<slot_id> slots{};
+  std::optional<lease_testimony> testimony{};
 };
 
 struct watch_request {

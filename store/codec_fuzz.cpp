@@ -89,6 +89,7 @@ extern "C" std::size_t glocal_fuzz_seed_input(std::size_t index, std::uint8_t* o
                                encode(samples::scan),
                                encode(samples::page),
                                encode(samples::lease),
+                               encode(node_lease_reply{{}, {1, 7}, lease_testimony{}}),
                                encode(samples::watch),
                                encode(samples::cancel),
                                encode(samples::events),

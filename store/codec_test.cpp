@@ -35,6 +35,12 @@ TEST_CASE("every message reads back as it was written") {
   const auto leased = decode_lease_reply(encode(node_lease_reply{unexpected{store_error::no_such_lease}, {1, 7, 200}}));
   CHECK(leased->reply.error() == store_error::no_such_lease);
   CHECK(leased->slots == std::vector<slot_id>{1, 7, 200});
+  CHECK_FALSE(leased->testimony);
+  const lease_term term{timestamp{std::chrono::seconds{-2}}, limits::longest_ttl};
+  const lease_testimony said{timestamp{std::chrono::hours{9000}}, term, true};
+  CHECK(decode_lease_reply(encode(node_lease_reply{{}, {}, said}))->testimony == said);
+  const lease_request attestation{7, term.ttl, lease_action::attest, true, term.since};
+  CHECK(*decode_lease_request(encode(attestation)) == attestation);
   const auto refused = decode_watch_reply(encode(node_watch_reply{unexpected{store_error::unavailable}, {1, 7}}));
   REQUIRE(refused);
   CHECK(refused->reply.error() == store_error::unavailable);
@@ -90,6 +96,9 @@ TEST_CASE("messages whose pointers leave them, loop or amplify are invalid") {
 
 TEST_CASE("values outside their range are invalid") {
   auto lease = samples::lease;
+  lease.since = timestamp::min();
+  CHECK(decode_lease_request(encode(lease)).error() == store_error::invalid);
+  lease = samples::lease;
   lease.lease = 0;
   CHECK(decode_lease_request(encode(lease)).error() == store_error::invalid);
   lease = samples::lease;

@@ -101,6 +101,8 @@ caf::response_promise etcd_store_client::lease(const messages::lease& request) {
   case store::lease_action::grant: store_->grant_lease(request.id, request.ttl, request.within, done); break;
   case store::lease_action::renew: store_->renew_lease(request.id, request.within, done); break;
   case store::lease_action::revoke: store_->revoke_lease(request.id, request.within, done); break;
+  case store::lease_action::inquire:
+  case store::lease_action::attest: done(unexpected{store::store_error::invalid}); break;
   }
   return promise;
 }

@@ -32,6 +32,8 @@ struct execute {
   /// No write is sent again that may have happened: it ends with timeout. So they are linearizable whoever else writes
   /// or erases the key; and have no order with their caller's other calls.
   bool at_most_once = false;
+  /// Rows may hang on leases that this client has never heard of (lease::is_shared).
+  bool shares_leases = false;
 }; // → executed
 struct executed {
   store::batch_reply reply;
@@ -71,6 +73,9 @@ struct lease {
   std::chrono::milliseconds ttl{};
   store::lease_action action = store::lease_action::grant;
   std::chrono::milliseconds within{};
+  /// It is granted and renewed through any node's client, always with this set. A grant then takes two round trips and
+  /// a renewal three, instead of one.
+  bool is_shared = false;
 }; // → leased
 struct leased {
   store::lease_reply reply;

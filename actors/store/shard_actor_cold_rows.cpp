@@ -54,10 +54,11 @@ std::vector<store::operation_view> fetch_cached(const store::replica_event& even
 void shard_actor::take_or_park(store::slot_id id, store::replica_event&& event) {
   if (auto* scan = std::get_if<store::scan_event>(&event))
     return read_ahead(id, std::move(*scan));
-  if (!may_park() || !may_wait(event) || is_wave_overdue())
+  const bool revokes = std::holds_alternative<store::revoke_lease_event>(event); // behind the rows that it is to take
+  if (!may_park() || !(may_wait(event) || revokes) || is_wave_overdue())
     return take_or_refuse(id, std::move(event));
   parked_event parked{id, std::move(event), {}};
-  if (is_readable(id))
+  if (is_readable(id) && !revokes)
     parked.unasked = fetch_cached(parked.event, at(id).replica);
   if (parked.unasked.empty() && !parked_slots_.contains(id))
     return take_or_refuse(id, std::move(parked.event));

@@ -22,8 +22,6 @@ namespace {
 /// node. Rounds of fewer make groups that logs sync by the beat, and would often miss one.
 constexpr std::size_t few_operations = 30, small_flights = 3;
 constexpr auto silence = request_round::longest;
-/// Of the values that one call finds: 4,096 keys could else ask for a gigabyte.
-constexpr std::size_t most_found_bytes = std::size_t{16} << 20;
 
 /// What a transport error means to a caller of the store, and whether the request may have been carried out.
 struct failed_attempt {
@@ -80,7 +78,8 @@ caf::behavior store_client::make_behavior() {
   return {
       [this](messages::execute& request) {
         auto promise = make_response_promise();
-        execute(std::move(request.operations), request.within, {promise, {}, 0}, request.at_most_once);
+        execute(std::move(request.operations), request.within, {promise, {}, 0, false, request.shares_leases},
+                request.at_most_once);
         return promise;
       },
       [this](messages::execute_all& request) {
@@ -363,7 +362,7 @@ void store_client::land(std::size_t node, const flight& items, const runtime::wi
       again(std::move(one), fault->second.why, fault->second.at_once);
     } else if (i < whole || !result.found || has_changed_row(one.op, result)) {
       finish(std::move(one), std::move(result), node);
-    } else if (one.is_overtaken || one.owner->found_bytes > most_found_bytes) {
+    } else if (one.is_overtaken || one.owner->found_bytes > store::limits::found_bytes) {
       fail(one, store_error::too_large);
     } else {
       line_up(std::move(one));
@@ -431,8 +430,12 @@ void store_client::finish(item&& one, store::op_result result, std::size_t node)
       return fail(one, store_error::timeout);
     result.code = *outcome;
   }
-  if (result.code == store::op_code::no_such_lease && !one.regranted && fresh(lease_of(one.op)))
-    return regrant(std::move(one), node);
+  if (result.code == store::op_code::no_such_lease && !one.regranted) {
+    if (fresh(lease_of(one.op)))
+      return regrant(std::move(one), node);
+    if (one.owner->who.shares_leases)
+      return regrant_shared(std::move(one), node);
+  }
   auto& owner = *one.owner;
   if (result.found) {
     owner.found_bytes += result.found->value.size();

@@ -79,7 +79,7 @@ private:
     caf::response_promise promise;
     caf::actor actor;
     std::uint64_t id = 0;
-    bool in_parts = false;
+    bool in_parts = false, shares_leases = false;
   };
   /// A caller's batch until all its operations have an outcome.
   struct call {
@@ -146,12 +146,8 @@ private:
     std::optional<store::timestamp> failed{};
   };
   struct running_scan;
-  struct lease_call;
-  struct known_lease {
-    std::chrono::milliseconds ttl{};
-    /// When the last request that gave it time at every slot was sent.
-    std::optional<store::timestamp> renewed;
-  };
+  struct lease_round;
+  using lease_callback = std::function<void(store::lease_reply)>;
 
   void execute(store::batch&& operations, std::chrono::milliseconds within, caller who, bool at_most_once = false);
   void answer(caller& who, store::batch_reply reply, std::vector<std::uint32_t> places = {});
@@ -199,12 +195,18 @@ private:
   void scan_slot(const std::shared_ptr<running_scan>& scan, const store::scan_request& request, std::size_t attempt);
 
   caf::response_promise lease(const store_messages::lease& request);
-  void ask_lease(const std::shared_ptr<lease_call>& lease, std::size_t node);
-  static void land(lease_call& lease, const runtime::wire_message& reply);
-  void go_on(const std::shared_ptr<lease_call>& lease, std::size_t node);
-  void settle(lease_call& lease);
+  void lease_own(lease_round round, const lease_callback& done);
+  void end_term(store::lease_id lease, store::timestamp at);
   void forget_ended_leases();
   void regrant(item&& one, std::size_t node);
+  void grant_shared(lease_round round, const lease_callback& done);
+  void renew_shared(store::lease_id id, store::timestamp deadline, const lease_callback& done);
+  void regrant_shared(item&& one, std::size_t node);
+  void start(lease_round round);
+  void ask_lease(const std::shared_ptr<lease_round>& round, std::size_t node);
+  void land(lease_round& round, std::size_t node, store::timestamp asked, const runtime::wire_message& reply) const;
+  void go_on(const std::shared_ptr<lease_round>& round, std::size_t node);
+  static void settle(lease_round& round);
 
   [[nodiscard]] static bool worth_a_retry(store::store_error why) noexcept {
     using enum store::store_error;
@@ -234,7 +236,10 @@ private:
   /// A store node has connected since the last read of the placement began that found it; the next one is on its way.
   bool doubts_store_ = false, identifies_ = false;
   std::optional<store::timestamp> refreshed_;
-  std::map<store::lease_id, known_lease> leases_;
+  /// Wait for the renewal of a shared lease.
+  std::map<std::pair<const call*, store::lease_id>, std::vector<item>> without_lease_;
+  /// Of this node's actors: since the last request that gave it time at every slot was sent.
+  std::map<store::lease_id, store::lease_term> leases_;
   /// When those that have ended were last looked for.
   std::size_t leases_kept_ = 0;
   /// All there ever were at once, and those of them that nobody needs now.

@@ -159,7 +159,7 @@ store_node::answer store_node::on_batch(byte_view body) {
     for (const auto& op : operations) {
       joined.kinds[i].count(op.what);
       if (op.lease != 0 && std::ranges::find(event.leases, op.lease, &store::lease_grant::id) == event.leases.end())
-        if (const auto grant = leases_.find(op.lease))
+        if (const auto grant = leases_.find(op.lease); grant && !witness_.is_revoked(op.lease))
           event.leases.push_back(*grant);
     }
     count(joined.kinds[i]);
@@ -196,61 +196,6 @@ store_node::answer store_node::on_scan(byte_view body) {
           store::scan_event{request, decoded->from, std::move(decoded->prefix), std::move(decoded->after),
                             std::clamp<std::size_t>(decoded->limit, 1, store::limits::scan_page_entries)});
   return scan.promise;
-}
-
-// Leases. What an entry hangs on is in its slot, and so on every replica; the book here says which leases a batch may
-// name, and which slots hold what.
-
-store_node::answer store_node::on_lease(byte_view body) {
-  const auto decoded = store::decode_lease_request(body);
-  if (!decoded)
-    return runtime::make_error(runtime::transport_errc::malformed);
-  const auto reply = [](const store::node_lease_reply& value) { return frame(frame_kind::lease_reply, value); };
-  if (!ready_)
-    return reply({unexpected{store_error::unavailable}, {}});
-  joined_lease joined;
-  for (const auto slot : slots_)
-    if (serves(slot))
-      joined.slots.insert(slot);
-  if (const auto known = leases_.find(decoded->lease))
-    joined.lives_until = known->expires_at;
-  auto holders = leases_.holders(decoded->lease);
-  std::erase_if(holders, [this](store::slot_id slot) { return holds(slot) && !answers(slot); });
-  switch (decoded->action) {
-  case store::lease_action::grant: leases_.grant(decoded->lease, decoded->ttl, now()); break;
-  case store::lease_action::renew:
-    if (!leases_.renew(decoded->lease, now()))
-      return reply({unexpected{store_error::no_such_lease}, {joined.slots.begin(), joined.slots.end()}});
-    break;
-  case store::lease_action::revoke: leases_.revoke(decoded->lease); break;
-  }
-  arm_tick();
-  if (holders.empty())
-    return reply(lease_answer(joined));
-  const auto request = new_request();
-  joined.open = holders.size();
-  joined.promise = make_response_promise();
-  const auto promise = joined.promise;
-  renewals_.emplace(request, std::move(joined));
-  for (const auto slot : holders) {
-    if (decoded->action == store::lease_action::revoke)
-      to_slot(slot, store::revoke_lease_event{request, decoded->lease});
-    else
-      to_slot(slot, store::renew_leases_event{request, {{decoded->lease, decoded->ttl}}});
-  }
-  return promise;
-}
-
-store::node_lease_reply store_node::lease_answer(const joined_lease& lease) const {
-  return {lease.ended ? store::lease_reply{unexpected{store_error::no_such_lease}} : store::lease_reply{},
-          {lease.slots.begin(), lease.slots.end()}};
-}
-
-void store_node::finish_part(store::request_id request, joined_lease& lease) {
-  if (--lease.open > 0)
-    return;
-  lease.promise.deliver(frame(frame_kind::lease_reply, lease_answer(lease)));
-  renewals_.erase(request);
 }
 
 /// A read first, which only the primary can answer: the copy that follows is of a later moment.
@@ -439,15 +384,6 @@ void store_node::handle(store::slot_id slot, store::scan_reply_action& action) {
   }
   scan.promise.deliver(frame(frame_kind::scan_reply, store::scan_reply{std::move(part)}));
   scans_.erase(at);
-}
-
-void store_node::handle(store::slot_id slot, store::lease_attached_action& action) {
-  leases_.attached(slot, action.lease);
-  arm_tick();
-}
-
-void store_node::handle(store::slot_id slot, store::lease_detached_action& action) {
-  leases_.detached(slot, action.lease);
 }
 
 void store_node::to_slot(store::slot_id slot, store::replica_event event) {

@@ -10,7 +10,7 @@
 // Timers: ticks of `tick`, and one a second while there are streams or leases.
 //
 // Files: store_node.cpp; store_node_slots.cpp (what it has); store_node_watches.cpp (streams); store_node_disk.cpp
-// (what hangs or is slow).
+// (what hangs or is slow); store_node_leases.cpp.
 
 #include "actors/store/background_window.hpp"
 #include "actors/store/client_batch.hpp"
@@ -26,6 +26,7 @@
 #include "runtime/transport.hpp"
 #include "store/hash_ring.hpp"
 #include "store/lease_book.hpp"
+#include "store/lease_witness.hpp"
 
 #include <caf/response_promise.hpp>
 
@@ -103,6 +104,7 @@ private:
   using batch_table = std::unordered_map<store::request_id, joined_batch>;
   /// A renewal or revocation, at all slots here that hold the lease.
   struct joined_lease {
+    store::lease_id id = 0;
     caf::response_promise promise;
     /// This node is their primary and has not refused.
     std::set<store::slot_id> slots;
@@ -192,6 +194,10 @@ private:
     return batches_.find(part / most_parts * most_parts);
   }
   void finish_part(store::request_id part, store::slot_id slot, batch_table::iterator batch);
+  /// Those that have to log it.
+  [[nodiscard]] std::set<store::slot_id> slots_concerned(const store::lease_request& asked) const;
+  /// Tells the book and the witness. False: the lease has ended.
+  [[nodiscard]] bool book(const store::lease_request& asked);
   void finish_part(store::request_id request, joined_lease& lease);
   [[nodiscard]] store::node_lease_reply lease_answer(const joined_lease& lease) const;
   void tick_shards();
@@ -315,6 +321,8 @@ private:
   /// Since it was given.
   std::int64_t reader_ticks_ = 0;
   store::lease_book leases_;
+  store::lease_witness witness_;
+  store::timestamp ready_at_{};
   store::store_counters counters_;
 };
 

@@ -48,6 +48,7 @@ void store_node::start(messages::loaded_slots& loaded) {
     if (slot < states_.size())
       hold(slot, std::move(recovered));
   ready_ = true;
+  ready_at_ = now();
   if (is_placed_)
     on_placed({placement_});
   tick_shards();

@@ -340,11 +340,12 @@ void store_node::on_tick() {
                   frame(frame_kind::watch_progress, progress));
   // Of the book alone: that an entry's lease is over, its slot decides.
   (void)leases_.expire(now());
+  witness_.forget_old(now());
   arm_tick();
 }
 
 void store_node::arm_tick() {
-  if ((streams_.empty() && leases_.empty()) || std::exchange(tick_armed_, true))
+  if ((streams_.empty() && leases_.empty() && witness_.empty()) || std::exchange(tick_armed_, true))
     return;
   delayed_send(this, stream_tick_period, runtime::tick_atom_v);
 }

@@ -9,7 +9,7 @@ target_precompile_headers(glocal_daemon REUSE_FROM glocal_caf_pch)
 
 glocal_test(daemon_test
   SOURCES actor_trace_test.cpp event_streams_test.cpp http_api_test.cpp https_api_test.cpp metrics_test.cpp packet_trace_test.cpp
-          store_requests_test.cpp
+          store_caller_test.cpp store_requests_test.cpp
   LINKS glocal_daemon glocal_launcher)
 target_compile_definitions(daemon_test PRIVATE GLOCAL_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 # Under the sanitizers g++ 12 sees an uninitialised member inside <regex> that is none.

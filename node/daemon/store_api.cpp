@@ -59,7 +59,8 @@ api_answer run_lease(const store_caller& caller, store::lease_action action, con
   const auto request = parse_lease(body, action == store::lease_action::grant);
   const auto id = request.id ? *request.id : new_lease();
   const auto within = request.manner.within;
-  const auto reply = caller.ask<messages::leased>(messages::lease{id, request.ttl, action, within}, within);
+  const auto reply =
+      caller.ask<messages::leased>(messages::lease{id, request.ttl, action, within, /*is_shared=*/true}, within);
   if (!reply)
     return answer_of(reply.error());
   nlohmann::json out{{"lease", lease_text(id)}};

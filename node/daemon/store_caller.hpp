@@ -36,20 +36,17 @@ public:
     const auto client = find(actors::store_client_name);
     if (!client)
       return unexpected{store_error::unavailable};
-    decltype(Reply::reply) out = unexpected{store_error::unavailable};
+    // A client that has ended may have sent it before.
+    decltype(Reply::reply) out = unexpected{store_error::timeout};
     caf::scoped_actor self{system_};
     self->request(client, within + grace, std::move(request))
-        .receive([&](Reply& answer) { out = std::move(answer.reply); },
-                 [&](const caf::error& fault) {
-                   out =
-                       unexpected{fault == caf::sec::request_timeout ? store_error::timeout : store_error::unavailable};
-                 });
+        .receive([&](Reply& answer) { out = std::move(answer.reply); }, [](const caf::error&) {});
     return out;
   }
   [[nodiscard]] store::batch_reply execute(store::batch operations, std::chrono::milliseconds within,
                                            bool at_most_once = false) const {
     return ask<actors::store_messages::executed>(
-        actors::store_messages::execute{std::move(operations), within, at_most_once}, within);
+        actors::store_messages::execute{std::move(operations), within, at_most_once, /*shares_leases=*/true}, within);
   }
   /// All entries of each of some tables, which are read side by side. Throws api_refusal 503: another node may know;
   /// 500: one has more than store_view::max_entries.

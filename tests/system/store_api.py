@@ -181,6 +181,23 @@ def check_leases(report):
     report.check(refused == 409 and why["code"] == "no_such_lease", "a lease nobody granted: 409", f"{refused} {why}")
 
 
+def check_leases_in_turn(report, file):
+    """As behind a load balancer."""
+    lease = answer("s3", "lease/grant", body={"ttl_ms": 600_000})[1]["lease"]
+
+    def ask(node, verb):
+        return answer(node, f"lease/{verb}", body={"lease": lease, "timeout_ms": 10_000})[0]
+
+    kill_node("s3")
+    start_node(file, "s3")
+    await_healthy()
+    said = [ask(node, "renew") for node in NODES]
+    report.check(said == [200] * 3, "a lease outlives the process that granted it", str(said))
+    lease = answer("s1", "lease/grant", body={"ttl_ms": 600_000})[1]["lease"]
+    said = [ask("s2", "revoke"), ask("s1", "renew"), answer("s1", "put", body=row("leader", "me", lease=lease))[0]]
+    report.check(said == [200, 404, 409], "a lease that is revoked at one node is gone at the one that granted it", str(said))
+
+
 def check_refusals(report):
     rows = [
         ("no JSON", "put", b"nonsense", 400, "no JSON object"),
@@ -499,6 +516,7 @@ def run(report, directory):
     check_slow_clients(report)
     check_command_line(report, directory)
     check_watch(report, file)
+    check_leases_in_turn(report, file)
     check_degraded(report, file)
     check_backup(report, directory, file)
     check_long_restore(report, directory)
