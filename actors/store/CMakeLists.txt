@@ -15,3 +15,5 @@ glocal_test(actors_store_test
           store_threads_test.cpp background_window_test.cpp watch_queue_test.cpp store_leases_test.cpp
   LINKS glocal_actors_store)
 target_precompile_headers(actors_store_test REUSE_FROM glocal_caf_pch)
+# Under the sanitizers it takes 280 s on a slow machine.
+set_tests_properties(actors_store_test PROPERTIES TIMEOUT 900)
