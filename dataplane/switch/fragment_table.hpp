@@ -2,13 +2,13 @@
 // Virtual reassembly: fragments are forwarded one by one, and each is treated as the packet it is a piece of.
 //
 // Only the first fragment has ports, so the table remembers what it said for those that follow, by addresses and
-// identification (RFC 791, RFC 8200 section 4.5). What comes before the first waits for it. No byte passes twice: a
-// fragment that overlaps what has passed is refused, so that nobody can show one header to the rules and another to the
-// host (RFC 1858, RFC 3128, RFC 5722). RFC 8900 advises against relying on fragments; where somebody does, they work.
+// identification (RFC 791, RFC 8200 section 4.5). What comes before the first waits for it. While a packet is
+// remembered, a fragment that overlaps what has passed is refused (RFC 1858, RFC 3128, RFC 5722); what a host keeps for
+// longer is not known here (docs/switch.md). RFC 8900 advises against relying on fragments.
 //
 // Bounds: packets, waiting fragments, and one time-out for both. A port has at most as many of either as are free, so
-// that some are left whoever floods; the overlay counts as one port. Within that share the oldest packet gives way:
-// fragments come close together, so it is one that will never be whole.
+// that some are left whoever floods; the overlay counts as one port. Within that share the oldest packet gives way
+// unless it is young: fragments come close together, so it will hardly be whole any more.
 // Threading: one thread. Only the constructor allocates.
 
 #include "base/hash.hpp"

@@ -44,7 +44,7 @@ enum class drop_reason : std::uint8_t {
   martian_source,         ///< multicast, loopback or unspecified source
   spoofed_source,         ///< source that is not attached at the port it came in by
   not_underlay_port,      ///< overlay packet at an attachment or VNF port
-  unknown_rloc,           ///< overlay packet from an RLOC that is no edge of ours
+  unknown_rloc,           ///< overlay packet from no known RLOC, or from a site with NSH or for another tenant
   unexpected_on_underlay, ///< neither overlay nor for the edge itself
   // Overlay
   bad_lisp_header,      ///< LISP header cut short, or flags that exclude each other or ask for what is not spoken

@@ -321,10 +321,9 @@ void etcd_store::scan_on(const std::shared_ptr<running_scan>& scan) {
             scan->range = std::max<std::size_t>(scan->range / 4, 1);
             return scan_on(scan);
           }
-          if (!got.found)
-            return end(got.is_refused && scan->next.at != 0 ? store_error::unavailable
-                                                            : got.why); // compacted meanwhile
-          if (scan->next.at == 0)                                       // a page is of one moment
+          if (!got.found) // the page's revision may have been compacted meanwhile
+            return end(got.is_refused && scan->next.at != 0 ? store_error::unavailable : got.why);
+          if (scan->next.at == 0) // a page is of one moment
             scan->next.at = got.found->at;
           std::size_t bytes = 0;
           bool more = got.found->more;
