@@ -20,7 +20,7 @@ op_result read_result(wire::OpResult::Reader in) {
 watch_record read_record(wire::WatchRecord::Reader in) {
   const auto kind = in.getKind();
   if (kind < static_cast<std::uint8_t>(watch_record::kind::put) ||
-      kind > static_cast<std::uint8_t>(watch_record::kind::compacted))
+      kind > static_cast<std::uint8_t>(watch_record::kind::progress))
     throw refused{store_error::invalid};
   return {static_cast<watch_record::kind>(kind), read_slot(in.getSlot()), in.getRevision(), read_entry(in.getEntry())};
 }
@@ -192,6 +192,7 @@ bytes encode(const watch_request& value) {
   root.setSubscription(value.subscription);
   root.setTable(static_cast<std::uint8_t>(value.of));
   root.setPrefix(data_of(value.prefix));
+  root.setProgress(value.wants_progress);
   auto list = root.initResume(static_cast<unsigned>(value.resume.size()));
   for (unsigned i = 0; i < list.size(); ++i) {
     list[i].setSlot(value.resume[i].slot);
@@ -345,6 +346,7 @@ expected<watch_request, store_error> decode_watch_request(byte_view in) {
     for (const auto point : list)
       out.resume.push_back({read_slot(point.getSlot()), point.getRevision()});
     out.slots = read_slots(root.getSlots());
+    out.wants_progress = root.getProgress();
     return out;
   });
 }

@@ -126,6 +126,7 @@ struct watch_request {
   std::vector<slot_revision> resume;
   /// Which slots are watched.
   std::vector<slot_id> slots;
+  bool wants_progress = false;
 
   bool operator==(const watch_request&) const = default;
 };

@@ -46,7 +46,7 @@ inline node_answer as_sent(const node_batch_reply& read) {
 inline const scan_request scan{table::flows, "pre", 100, 12, "prefix"};
 inline const scan_reply page{scan_part{{row, row}, true, 12, "k", true}};
 inline const lease_request lease{7, std::chrono::seconds{10}, lease_action::grant};
-inline const watch_request watch{3, table::paths, "p", {{1, 10}, {2, 20}}, {1, 2, 3}};
+inline const watch_request watch{3, table::paths, "p", {{1, 10}, {2, 20}}, {1, 2, 3}, true};
 inline const watch_cancel cancel{3};
 inline const watch_events events{
     3,

@@ -93,6 +93,7 @@ void read_cache::follow(table of, const watch_event& event) {
     return;
   }
   case watch_event::kind::live: at(of).live = true; return;
+  case watch_event::kind::progress: return;
   case watch_event::kind::suspect:
     // What is here may be used again, if the stream goes on where it broke off.
     at(of).live = false;

@@ -14,6 +14,7 @@ namespace {
 // A process whose connection broke has so much of its time left to connect again and be heard: 200 ms of 600 as a
 // member, of 900 as a primary, to which each backup adds its own.
 constexpr std::chrono::milliseconds silence_of_lost_member{400}, silence_of_lost_primary{700};
+constexpr std::chrono::seconds progress_period{1};
 
 /// These change nothing that a tick would have to look at.
 bool is_heartbeat(const replica_message& message) noexcept {
@@ -86,9 +87,15 @@ std::vector<replica_action> replica::step(replica_event event) {
 
 bool replica::tick(timestamp now) {
   const auto passed = std::chrono::duration_cast<duration>(now - last_now_);
+  const auto period = time_ / progress_period;
   if (std::exchange(ticked_, true))
     time_ += std::clamp(passed, duration{0}, options_.max_tick);
   last_now_ = now;
+  if (time_ / progress_period != period)
+    if (auto news = watches_.progress(table_.index())) {
+      out_.emplace_back(std::move(*news));
+      due_ = {};
+    }
   if (time_ < due_)
     return false;
   switch (role_) {

@@ -89,6 +89,7 @@ void shared_watches::feed::apply(const watch_event& event) {
   switch (event.what) {
   case watch_event::kind::live:
   case watch_event::kind::suspect: state = event; return;
+  case watch_event::kind::progress: return;
   case watch_event::kind::resync:
   case watch_event::kind::compacted:
     if (is_live)

@@ -51,6 +51,8 @@ struct subscribe_event {
   table of{};
   std::string prefix;
   std::optional<revision> from{};
+  /// A replica tells it once a second how far the slot has come, whatever has changed.
+  bool wants_progress = false;
 };
 struct unsubscribe_event {
   subscription_id subscription = 0;
@@ -71,6 +73,7 @@ struct watch_record {
     snapshot_end = 4,   ///< the snapshot is complete as of `at`: what it did not name is not there
     resumed = 5,        ///< nothing was missed up to `at`
     compacted = 6,      ///< changes before `at` are no longer held: a snapshot follows
+    progress = 7,       ///< all that is watched has been told up to `at`
   };
   kind what = kind::put;
   slot_id slot = 0;

@@ -193,10 +193,11 @@ struct watch_event {
     suspect,   ///< the stream is silent or its node is gone: what was delivered may be stale; `live` will end it
     resync,    ///< changes were missed; what follows up to `live` repairs the copy (keys that are gone come as erase)
     compacted, ///< of a watch that began at given revisions: `slot` no longer has what followed; begin without them
+    progress, ///< only to who asked for it: `slot` has been delivered up to `at`, which is a better place to go on from
   };
   kind what = kind::put;
   glocal::store::entry entry{};
-  /// Of put, erase and compacted: the entry's slot, and the revision of the change there.
+  /// Of put, erase, compacted and progress: the entry's slot, and the revision of the change there.
   slot_id slot = 0;
   revision at = 0;
   /// Of live: how far every watched slot has been delivered.

@@ -34,6 +34,8 @@ publish_action watch_hub::subscribe(const subscribe_event& event, const slot_tab
   watched.lengths[event.prefix.size()] += watchers.empty();
   watchers.push_back(event.subscription);
   tables_ |= set_of(event.of);
+  if (event.wants_progress && !is_volatile(event.of))
+    want_progress_.push_back(event.subscription);
   const auto& [changes, bytes, floor] = history_of(event.of);
   const bool resumes = event.from && !is_volatile(event.of) && *event.from >= floor && *event.from <= newest;
   if (!resumes)
@@ -52,6 +54,7 @@ void watch_hub::unsubscribe(subscription_id id) {
   const auto gone = subscriptions_.extract(id);
   if (!gone)
     return;
+  std::erase(want_progress_, id);
   const auto& [of, prefix, from] = gone.mapped();
   auto& watched = watched_.at(of);
   const auto watchers = watched.prefixes.find(prefix);
@@ -103,6 +106,13 @@ publish_action watch_hub::snapshot(subscription_id id, const subscription& of, c
   }
   out.records.push_back({watch_record::kind::snapshot_end, slot_, at, only_table(of.of)});
   return out;
+}
+
+std::optional<publish_action> watch_hub::progress(revision at) {
+  if (want_progress_.empty() || std::exchange(told_progress_, at) == at)
+    return std::nullopt;
+  // It holds for all tables; on the wire a record has to name one.
+  return publish_action{want_progress_, {{watch_record::kind::progress, slot_, at, only_table(table::user)}}};
 }
 
 std::vector<publish_action> watch_hub::reset(const slot_table& state) {

@@ -43,6 +43,8 @@ public:
   /// one action, and so one message and one frame; an action never mixes volatile and other tables.
   /// @param changes are moved from.
   [[nodiscard]] std::vector<publish_action> publish(std::span<slot_table::row_change> changes);
+  /// For those who want it: all up to `at` was published. Nothing when they were told so already.
+  [[nodiscard]] std::optional<publish_action> progress(revision at);
   /// Forgets the history: the state was replaced as a whole. Everybody subscribed gets a snapshot of it, but those who
   /// came from a replica that was ahead of it: they wait until this one has caught up.
   [[nodiscard]] std::vector<publish_action> reset(const slot_table& state);
@@ -77,6 +79,8 @@ private:
   std::map<subscription_id, subscription> subscriptions_;
   std::map<table, watched_table> watched_;
   table_set tables_ = 0;
+  std::vector<subscription_id> want_progress_;
+  revision told_progress_ = 0;
   /// One for each table: what is busy must not cost the watchers of what is quiet their way back.
   struct history {
     std::deque<slot_table::row_change> changes;

@@ -105,6 +105,11 @@ void watch_merge::deliver(slot_id slot, slot_stream& stream, watch_record& recor
     behind_ -= !stream.current;
     stream.current = true;
     return;
+  case watch_record::kind::progress:
+    if (!stream.current || record.at <= stream.at) // this replica may lag behind the one before
+      return;
+    stream.at = record.at;
+    return emit({.what = watch_event::kind::progress, .slot = slot, .at = record.at});
   case watch_record::kind::compacted:
     // Also of a stream that runs: its node was given a snapshot.
     behind_ += stream.current;

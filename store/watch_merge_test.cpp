@@ -187,3 +187,10 @@ TEST_CASE_METHOD(merge_fixture, "a running stream that is given a snapshot is no
   deliver(0, {{record_kind::compacted, 0, 17, {}}, end(0, 20)});
   CHECK(kinds() == std::vector{event_kind::resync, event_kind::erase, event_kind::live});
 }
+
+TEST_CASE_METHOD(merge_fixture, "progress moves where a slot goes on from, and never back") {
+  all_live();
+  deliver(0, {{record_kind::progress, 0, 15, {}}, {record_kind::progress, 2, 19, {}}});
+  CHECK(seen == std::vector<watch_event>{{.what = event_kind::progress, .slot = 0, .at = 15}});
+  CHECK(merge.resume_points(first) == std::vector<slot_revision>{{0, 15}, {2, 20}});
+}

@@ -123,6 +123,7 @@ void map_server::mappings_changed(const store::watch_event& event, time_point no
   case kind::live: mappings_live_ = true; break;
   case kind::suspect:
   case kind::resync:
+  case kind::progress:
   case kind::compacted: break;
   }
   if (changed && mappings_live_)

@@ -41,7 +41,8 @@ void client_watches::open(const caf::actor& watcher, const messages::watch_open&
                                                        request.prefix,
                                                        store::watch_merge{request.of, {slots}, request.from},
                                                        {},
-                                                       {slots.begin(), slots.end()}});
+                                                       {slots.begin(), slots.end()},
+                                                       request.wants_progress});
   if (!watches_.emplace(name, std::move(watch)).second)
     return;
   self_.monitor(watcher);
@@ -102,7 +103,8 @@ void client_watches::open_stream(const key& name, std::size_t node, std::vector<
   subscriptions_[id] = name;
   ++counters_.streams_opened;
   watch.merge.connected(id, slots);
-  const store::watch_request request{id, watch.of, watch.prefix, watch.merge.resume_points(slots), slots};
+  const store::watch_request request{
+      id, watch.of, watch.prefix, watch.merge.resume_points(slots), slots, watch.wants_progress};
   watch.streams.emplace(id, stream{false, node, 0, std::move(slots)});
   attempts_.make(
       node, frame(frame_kind::watch_request, request), attempts_.timeout(node),

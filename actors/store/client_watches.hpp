@@ -75,6 +75,7 @@ private:
     std::map<store::subscription_id, stream> streams;
     /// Slots that no stream carries.
     std::set<store::slot_id> loose;
+    bool wants_progress = false;
   };
 
   /// Opens streams for all loose slots.

@@ -113,10 +113,12 @@ void etcd_store_client::open(const caf::actor& watcher, const messages::watch_op
     return;
   monitor(watcher);
   const auto from = request.from.empty() ? store::revision{0} : request.from.front().at;
-  watches_[name] = store_->watch(request.of, request.prefix, from,
-                                 [this, watcher, id = request.id](std::vector<store::watch_event> events) {
-                                   send(watcher, messages::watch_delivery{id, std::move(events)});
-                                 });
+  watches_[name] = store_->watch(
+      request.of, request.prefix, from,
+      [this, watcher, id = request.id](std::vector<store::watch_event> events) {
+        send(watcher, messages::watch_delivery{id, std::move(events)});
+      },
+      request.wants_progress);
 }
 
 void etcd_store_client::close(std::map<watcher_watch, store::watch_id>::iterator at) {

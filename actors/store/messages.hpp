@@ -98,6 +98,9 @@ struct watch_open {
   std::optional<store::slot_id> only{};
   /// Rows whose values lack this text may be left out, as in store::shared_watches.
   std::string containing{};
+  /// For a watcher who may go on elsewhere: events `progress`, a second apart for each slot that changes. Not through a
+  /// store_cache's shared feeds.
+  bool wants_progress = false;
 };
 struct watch_close {
   caf::actor_id watcher = 0;

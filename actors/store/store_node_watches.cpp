@@ -69,7 +69,7 @@ store_node::answer store_node::on_watch(const std::string& client, byte_view bod
       settings_.meters->count_watch(slot);
     const auto at = from.find(slot);
     store::subscribe_event event{id, decoded->of, decoded->prefix,
-                                 at == from.end() ? std::nullopt : std::optional{at->second}};
+                                 at == from.end() ? std::nullopt : std::optional{at->second}, decoded->wants_progress};
     const bool is_large = (states_[slot]->large & store::set_of(decoded->of)) != 0;
     (is_large ? opened.unasked : opened.small).push_back({slot, std::move(event)});
   }

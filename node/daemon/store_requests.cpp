@@ -531,6 +531,7 @@ std::string event_text(const store::watch_event& event, byte_form form, const st
   case kind::suspect: out += "suspect"; break;
   case kind::resync: out += "resync"; break;
   case kind::compacted: out += "compacted"; break;
+  case kind::progress: out += "position"; break;
   }
   if (id != nullptr)
     (out += "\nid: ") += *id;

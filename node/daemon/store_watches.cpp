@@ -93,6 +93,7 @@ void store_watches::open(store::watch_id id) {
     return deliver(id, {{.what = store::watch_event::kind::compacted, .slot = what.from.slots.front().slot}});
   watch.is_open = true;
   messages::watch_open request{id, what.of, what.prefix, what.from.slots, {}};
+  request.wants_progress = true;
   if (what.one_key)
     request.only = store::slot_of(what.of, what.prefix, slot_count_);
   send(client_, std::move(request));
@@ -140,6 +141,12 @@ void store_watches::deliver(store::watch_id id, const std::vector<store::watch_e
       say(event, token.empty() ? nullptr : &token);
       break;
     }
+    case kind::progress:
+      if (watch.ordered && event.at > watch.positions[event.slot]) {
+        watch.positions[event.slot] = event.at;
+        watch.moved = true;
+      }
+      break;
     case kind::suspect: say(event, nullptr); break;
     case kind::resync:
       watch.ordered = false;
@@ -188,7 +195,7 @@ void store_watches::on_tick() {
     if (!std::exchange(watch.moved, false) || !watch.ordered)
       continue;
     if (const auto token = token_of(watch); !token.empty())
-      (void)watch.stream->push("event: position\nid: " + token + "\ndata: {}\n\n");
+      (void)watch.stream->push(event_text({.what = store::watch_event::kind::progress}, watch.what.form, &token));
   }
   arm_tick();
 }

@@ -20,8 +20,9 @@ std::vector<std::string> etcd_command(const cluster_config& config, const node_c
           "--initial-advertise-peer-urls", peers, "--initial-cluster", members, "--initial-cluster-token", config.name,
           // The register is small, and its history of no use; a store's is what watches go on from.
           "--auto-compaction-mode", "revision", "--auto-compaction-retention",
-          config.store.backend == store_backend::etcd ? "100000" : "10000", "--logger", "zap", "--log-outputs",
-          "stderr"};
+          config.store.backend == store_backend::etcd ? "100000" : "10000",
+          // Watches of quiet keys go on from what it said last, by default up to ten minutes ago.
+          "--experimental-watch-progress-notify-interval", "5s", "--logger", "zap", "--log-outputs", "stderr"};
 }
 
 std::vector<std::string> etcd_health_command(const node_config& host) {

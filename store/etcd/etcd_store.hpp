@@ -82,7 +82,9 @@ public:
   void revoke_lease(lease_id id, std::chrono::milliseconds within, done_callback done);
   /// @param from what the watcher has seen before; 0: nothing, it is given what there is. Changes of that revision are
   /// told again. When etcd no longer has what followed, it is told `compacted`, and no more.
-  [[nodiscard]] watch_id watch(table of, std::string prefix, revision from, events_callback on_events);
+  /// @param wants_progress as often as etcd tells it (its watch-progress-notify-interval).
+  [[nodiscard]] watch_id watch(table of, std::string prefix, revision from, events_callback on_events,
+                               bool wants_progress = false);
 
   void tick(timestamp now);
 
@@ -139,6 +141,7 @@ private:
   void hear_created(watch_id id, revision at);
   /// @param is_first of a connection.
   void hear_heartbeat(revision at, bool is_first);
+  void hear_progress(watch_id id, revision at);
   void hear_canceled(watch_id id);
   void become_live(open_watch& watch);
   /// Opens the stream elsewhere, if it has been silent for too long. @return whether it has.

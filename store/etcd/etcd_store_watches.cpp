@@ -42,6 +42,7 @@ struct etcd_store::open_watch {
   revision from = 0;
   /// It began at a given revision: what it knows is not known here.
   bool given = false;
+  bool wants_progress = false;
   /// Watched key → its version, as told.
   std::map<std::string, revision> known;
   /// As it was told.
@@ -83,13 +84,15 @@ watch_id etcd_store::watch(table of, std::string prefix, watch_callback on_event
       });
 }
 
-watch_id etcd_store::watch(table of, std::string prefix, revision from, events_callback on_events) {
+watch_id etcd_store::watch(table of, std::string prefix, revision from, events_callback on_events,
+                           bool wants_progress) {
   const auto id = next_watch_++;
   auto added = std::make_shared<open_watch>();
   added->id = id;
   added->of = of;
   added->prefix = std::move(prefix);
   added->on_events = std::move(on_events);
+  added->wants_progress = wants_progress;
   watches_.emplace(id, added);
   if (from == 0) {
     take_snapshot(id);
@@ -201,6 +204,8 @@ void etcd_store::join(open_watch& watch) {
       const std::lock_guard lock{self->mutex};
       return !what.canceled && (self->awaited.empty() || ++self->heartbeats < heartbeats_to_begin);
     }
+    // Etcd says so only of a watch that has been told all.
+    const bool is_progress = what.changes.empty() && !what.created && !what.canceled;
     std::vector<watch_event> events;
     {
       const std::lock_guard lock{self->mutex};
@@ -210,6 +215,8 @@ void etcd_store::join(open_watch& watch) {
       // The rest of a revision that comes in fragments is told with it again, if the stream breaks off between.
       if (!what.changes.empty())
         watched->second.from = what.changes.back().at + (what.fragment ? 0 : 1);
+      else if (is_progress)
+        watched->second.from = std::max(watched->second.from, what.at + 1);
       for (auto& change : what.changes)
         if (auto event = etcd::event_of(std::move(change), self->space, watched->second))
           events.push_back(std::move(*event));
@@ -218,7 +225,7 @@ void etcd_store::join(open_watch& watch) {
       if (what.canceled)
         self->joined.erase(watched);
     }
-    shared::run(self, [this, id = what.id, at = what.at, created = what.created, canceled = what.canceled,
+    shared::run(self, [this, id = what.id, at = what.at, created = what.created, canceled = what.canceled, is_progress,
                        events = std::move(events)]() mutable {
       if (!events.empty())
         hear(id, std::move(events));
@@ -226,6 +233,8 @@ void etcd_store::join(open_watch& watch) {
         hear_canceled(id);
       else if (created)
         hear_created(id, at);
+      else if (is_progress)
+        hear_progress(id, at);
     });
     return true;
   };
@@ -311,6 +320,16 @@ void etcd_store::hear_heartbeat(revision at, bool is_first) {
        }())
     if (const auto watch = watches_.find(id); watch != watches_.end())
       become_live(*watch->second);
+}
+
+void etcd_store::hear_progress(watch_id id, revision at) {
+  const auto found = watches_.find(id);
+  if (found == watches_.end() || found->second->state != open_watch::phase::joined || at < found->second->from)
+    return;
+  const auto held = found->second; // it may end itself
+  held->from = at + 1;
+  if (held->wants_progress)
+    held->on_events({{.what = kind::progress, .at = at}});
 }
 
 /// Etcd no longer has what followed.

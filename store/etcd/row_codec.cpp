@@ -240,6 +240,8 @@ std::string watch_requests(const row_space& space, const std::vector<watched_row
     json out{{"key", to_base64(key)}, {"range_end", to_base64(end)}, {"watch_id", std::to_string(id)}};
     if (from != 0)
       out["start_revision"] = std::to_string(from);
+    if (id != heartbeat_watch) // it would pass for a heartbeat, also of a member that is cut off
+      out["progress_notify"] = true;
     return json{{"create_request", std::move(out)}}.dump() + "\n";
   };
   auto out = create(heartbeat_watch, space.heartbeats(), end_of(space.heartbeats()), 0);

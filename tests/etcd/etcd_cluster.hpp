@@ -69,6 +69,7 @@ public:
     // 100 ms and 1 s are etcd's own; shorter ones elect at random on a machine that is busy.
     const std::vector<std::string> arguments{"--name",
                                              own,
+                                             "--experimental-watch-progress-notify-interval=200ms",
                                              "--data-dir",
                                              directory_ / own,
                                              "--listen-client-urls",

@@ -171,6 +171,30 @@ TEST_CASE("a watch that etcd has compacted away begins anew, and says so") {
   etcd.at(0).resume();
 }
 
+TEST_CASE("a watch of quiet keys outlives the compaction of others' changes") {
+  etcd_store_fixture fixture{one_etcd().endpoints(), new_cluster()};
+  revision reached = 0;
+  contract_copy copy;
+  const auto follow = [&](const std::vector<watch_event>& events) {
+    for (const auto& event : events) {
+      copy.apply(event);
+      reached = std::max(reached, event.at);
+    }
+  };
+  (void)fixture.etcd().watch(table::paths, "", 0, follow, true);
+  fixture.run_until_idle();
+  REQUIRE(fixture.op(put_op{table::user, "busy", "1"}));
+  const auto latest = fixture.op(put_op{table::user, "busy", "2"}).value().found->version;
+  fixture.run_until([&] { return reached >= latest; });
+  httplib::Client raw{one_etcd().endpoints()[0]};
+  REQUIRE(raw.Post("/v3/kv/compaction", "{\"revision\":" + std::to_string(latest) + "}", "application/json"));
+  (void)fixture.subject().watch(table::user, "", [](const watch_event&) {}); // the stream of all is opened anew
+  fixture.run_until_idle();
+  REQUIRE(fixture.op(put_op{table::paths, "p", "1"}));
+  fixture.run_until([&] { return copy.rows.contains("p"); });
+  CHECK(copy.count(watch_event::kind::resync) == 0);
+}
+
 TEST_CASE("a watch goes on from a revision, which is told again") {
   etcd_store_fixture fixture{one_etcd().endpoints(), new_cluster()};
   REQUIRE(fixture.op(put_op{table::paths, "p", "1"}));

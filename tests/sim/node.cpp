@@ -175,7 +175,7 @@ void node::subscribe(store::subscription_id id, store::table of, std::string pre
   if (!process_)
     return;
   watchers_[id] = std::move(records);
-  feed(store::subscribe_event{id, of, std::move(prefix), from});
+  feed(store::subscribe_event{id, of, std::move(prefix), from, true});
 }
 
 void node::unsubscribe(store::subscription_id id) {

@@ -55,6 +55,8 @@ void watcher::deliver(const store::watch_record& record) {
   case kind::resumed:
     if (record.at < *seen_)
       must.violation("a watcher resumes before what it has seen");
+    [[fallthrough]];
+  case kind::progress:
     seen_ = std::max(*seen_, record.at);
     // What was not told up to here must not have been.
     return must.snapshot(of_, prefix_, *seen_, copy_);

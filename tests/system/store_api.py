@@ -326,6 +326,8 @@ def check_watch(report, file):
 
     # History has an end, with this memory after 1 MiB a slot: a watch that asks for more is told so.
     old = answer("s1", "get?table=user&key=count")[1]["version"]
+    quiet = Stream("s2", "table=user&prefix=quiet/")
+    quiet.await_live()
     for batch in range(6):
         answer("s1", "batch", body={"operations": [{"operation": "put", **row("count", f"{batch}-{i:0200}")} for i in range(1000)]})
     late = Stream("s2", f"table=user&key=count&from={old}")
@@ -333,6 +335,15 @@ def check_watch(report, file):
     late.join(20)
     report.check(not late.is_alive() and "error" in told["data"] and told.get("id", "") == "", "a watch from too long ago is told so, and ends",
                  str(told))
+
+    def goes_on():
+        stream = Stream("s3", "table=user&prefix=quiet/", "-H", f"Last-Event-ID: {quiet.ids()[-1]}")
+        first = stream.await_event(lambda event: event["event"] in ("live", "compacted"), "an answer")
+        stream.stop()
+        return first["event"] == "live"
+
+    report.check(eventually(goes_on, "a quiet watch's id moves"), "a watch of quiet keys among those goes on", f"{len(quiet.ids())} ids")
+    quiet.stop()
 
 
 def check_slow_clients(report):
