@@ -12,6 +12,8 @@ namespace {
 constexpr std::size_t tcp_checksum_offset = 16, udp_checksum_offset = 6;
 /// Congestion window reduced (RFC 3168 section 6.1.2).
 constexpr std::uint8_t tcp_cwr = 0x80;
+/// Of one frame, behind which all others of its device wait: 64 KiB in segments of 32 bytes.
+constexpr std::size_t max_segments = 2048;
 
 /// Completes the checksum of `message`, in whose place the sum of the pseudo header stands.
 void finish_checksum(std::span<std::byte> message, std::size_t offset) noexcept {
@@ -35,7 +37,7 @@ offloaded_frame::offloaded_frame(byte_view frame, const offload_request& request
   const bool is_one_packet = !parse(frame, whole) && whole.is_ip() && !whole.is_fragment && !whole.is_icmp();
   const bool is_tunnel =
       (request.flags & offload_request::needs_checksum) != 0 && request.checksum_start != whole.l4_offset;
-  if (!is_one_packet || is_tunnel ||
+  if (!is_one_packet || is_tunnel || whole.payload_length > max_segments * request.segment_bytes ||
       (whole.tuple.protocol != ip_protocol::tcp && whole.tuple.protocol != ip_protocol::udp))
     whole_.reset();
 }

@@ -118,6 +118,9 @@ TEST_CASE("what is too long and can't be cut is dropped, once") {
   SECTION("its segments are too long") {
     request.segment_bytes = 3000;
   }
+  SECTION("it would be thousands of segments") {
+    request.segment_bytes = 1;
+  }
   SECTION("its segments have no length") {
     request.segment_bytes = 0;
   }

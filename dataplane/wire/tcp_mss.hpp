@@ -9,7 +9,8 @@
 namespace glocal::dataplane {
 
 /// Lowers the MSS option of a TCP SYN so that whole segments fit IP packets of `most_ip_bytes`; checksum updated.
-/// Leaves everything else, malformed options too, as it is. REQUIRES: `parsed` is of `frame`.
+/// Leaves everything else, malformed options too, as it is, and what may be signed: a SYN with TCP-AO (RFC 5925), or
+/// behind extension headers of IPv6 (RFC 4302). REQUIRES: `parsed` is of `frame`.
 /// @return whether anything was changed.
 bool clamp_mss(std::byte* frame, const parsed_packet& parsed, std::size_t most_ip_bytes) noexcept;
 

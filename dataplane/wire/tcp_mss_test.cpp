@@ -56,6 +56,7 @@ TEST_CASE("a SYN announces no more than what fits") {
       {"an option longer than the header", tcp_flag::syn, "03 09 01 01", false, 1400, ""},
       {"an MSS of three bytes", tcp_flag::syn, "02 03 05 01", false, 1400, ""},
       {"an option that ends with its kind", tcp_flag::syn, "01 01 01 02", false, 1400, ""},
+      {"signed by TCP-AO", tcp_flag::syn, "02 04 05 b4 1d 08 01 01 aa bb cc dd", false, 1400, ""},
       {"not even headers fit", tcp_flag::syn, "02 04 05 b4", false, 40, ""},
   };
   for (const auto& row : rows) {
@@ -67,4 +68,13 @@ TEST_CASE("a SYN announces no more than what fits") {
     CHECK(clamp_mss(frame.data(), what, row.most_ip_bytes) == !expected.empty());
     CHECK(frame == (expected.empty() ? before : segment(row.flags, expected, row.is_v6)));
   }
+}
+
+TEST_CASE("a SYN behind an authentication header stays as it was signed") {
+  auto signed_syn = from_hex("06 04 00 00");
+  signed_syn.resize(24);
+  const auto plain = segment(tcp_flag::syn, "02 04 05 a0", true);
+  signed_syn.insert(signed_syn.end(), plain.begin() + parsed(plain).l4_offset, plain.end());
+  auto frame = packet_builder{}.ip("2001:db8::7", "2001:db8:1::9").raw(51, signed_syn).build();
+  CHECK_FALSE(clamp_mss(frame.data(), parsed(frame), 1400));
 }
