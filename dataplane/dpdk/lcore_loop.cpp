@@ -170,7 +170,7 @@ bool lcore_loop::receive(rx_queue& from) noexcept {
   auto frames = burst.view();
   if (ports_.is_trunk(from.id))
     frames = frames.first(ports_.sort(from.id, frames, sink_, channel_.mutable_counters()));
-  const auto own = stage_.sort(here_, frames, sink_, channel_.mutable_counters());
+  const auto own = stage_.sort(here_, frames, switch_.ports(), sink_, channel_.mutable_counters());
   switch_.process_burst(frames.first(own), monotonic_ns(), sink_, from.full_bursts > bursts_when_behind);
   return true;
 }

@@ -25,6 +25,7 @@
 #include <sys/mount.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 using namespace glocal;
@@ -250,6 +251,10 @@ TEST_CASE("a frame that an interface refuses is counted, and those behind it are
 }
 
 TEST_CASE("long frames are cut in their turn, count as one, and are counted when there is no room for them") {
+  if (utsname kernel{}; uname(&kernel) == 0 && strverscmp(kernel.release, "6.2") < 0) {
+    WARN("not tested: this kernel gives a packet socket no long frames of UDP");
+    return;
+  }
   make_veth("edge11", "host11");
   const auto edge = packet_socket::open("edge11").value();
   shell("ip link set edge11 down && ip link set edge11 up"); // leaves an error on the socket

@@ -20,6 +20,7 @@ glocal_test(switch_test
     edge_switch_neighbours_test.cpp edge_switch_pass_test.cpp edge_switch_upkeep_test.cpp flow_program_test.cpp
     hash_index_test.cpp name_index_test.cpp
     hold_buffer_test.cpp lcore_channel_test.cpp lcore_share_test.cpp rss_test.cpp vlan_ports_test.cpp warm_restart_test.cpp
+    edge_switch_chance_test.cpp
   LINKS glocal_switch_testing)
 
 # A run is a whole switch: 4 ms where every access is checked.

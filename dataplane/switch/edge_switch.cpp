@@ -108,6 +108,14 @@ bool edge_switch::admit(const packet& frame, arrival& in) noexcept {
     return false;
   }
   const auto stray = take_vlan_of(*port, in.parsed);
+  if (!config_.answers_neighbours && is_neighbour_message(in.parsed)) [[unlikely]] {
+    // Another lcore has it too, and answers, traces or counts it.
+    if (!stray && !in.parsed.is_fragment && !refused_station(*port, frame))
+      if (const auto message = decode_neighbour(frame.view(), in.parsed))
+        (void)learn_from(*port, *message);
+    out_->release(frame);
+    return false;
+  }
   if (is_watched) [[unlikely]]
     tracer_.examine(in.frame, in.parsed, *port);
   if (stray) {
@@ -269,19 +277,26 @@ bool edge_switch::do_local_duty(const port_config& port, arrival& in) noexcept {
   return true;
 }
 
+/// @return whether it is a question.
+bool edge_switch::learn_from(const port_config& port, const neighbour_message& message) noexcept {
+  const bool is_about_us = owns(port, message.target);
+  if (message.op == neighbour_message::operation::advertise || (message.is_gratuitous() && !is_about_us)) {
+    learn(port, message.target, message.link_address, false);
+    return false;
+  }
+  if (is_about_us && !message.asker.is_unspecified() && is_on_link(port, message.asker))
+    learn(port, message.asker, message.link_address, true);
+  return true;
+}
+
 void edge_switch::answer_neighbour(const port_config& port, arrival& in) noexcept {
   const auto message = decode_neighbour(in.frame.view(), in.parsed);
   if (!message)
     return drop(in.frame, message.error());
-  if (message->op == neighbour_message::operation::advertise ||
-      (message->is_gratuitous() && !owns(port, message->target))) {
-    learn(port, message->target, message->link_address, false);
+  if (!learn_from(port, *message))
     return out_->release(in.frame);
-  }
   if (!owns(port, message->target))
     return drop(in.frame, drop_reason::not_for_us);
-  if (!message->asker.is_unspecified() && is_on_link(port, message->asker))
-    learn(port, message->asker, message->link_address, true);
   if (const auto bad = write_advertisement(in.frame, *message, port.mac, port.is_arm() ? in.parsed.vlan : 0))
     return drop(in.frame, *bad);
   if (in.frame.is_traced()) [[unlikely]]

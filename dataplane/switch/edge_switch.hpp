@@ -42,6 +42,7 @@ public:
 
   /// Why nothing was taken over.
   [[nodiscard]] cold_start cold() const noexcept { return file_.cold(); }
+  [[nodiscard]] const port_table& ports() const noexcept { return ports_; }
 
   /// Takes over the packets of `burst`: up to 64 go through parsing, matching and classification together, so that the
   /// memory one stage needs is on its way while the stage before it works. @param now_ns CLOCK_MONOTONIC; never goes
@@ -184,6 +185,7 @@ private:
   [[nodiscard]] bool do_local_duty(const port_config& port, arrival& in) noexcept;
   [[nodiscard]] place place_at(const port_config& port, std::uint16_t vlan) const noexcept;
   void learn_tags(std::uint32_t path_slot) noexcept;
+  [[nodiscard]] bool learn_from(const port_config& port, const neighbour_message& message) noexcept;
   void answer_neighbour(const port_config& port, arrival& in) noexcept;
   void greet_visitor(const port_config& port, const arrival& in) noexcept;
   void tell_of_visitor(const arrival& in) noexcept;
@@ -409,6 +411,8 @@ private:
   /// By slot: by which ports the answer and the question come back. `no_port` for both: none was sent.
   struct check_way {
     port_id asked_by = no_port, answered_by = no_port;
+    /// No answer has a higher number, whatever a function writes into it.
+    std::uint32_t highest_sent = 0;
   };
   std::vector<check_way> checks_{max_checks};
   /// In every check of this switch: what does not say it is none.

@@ -412,3 +412,28 @@ TEST_CASE("a packet that a port does not take is found among others that it does
     CHECK(among_others(to("203.0.113.9").macs(host_mac, reversed).build()) == "not_for_us 1");
   }
 }
+
+TEST_CASE("a packet without a route does not follow the one before it") {
+  auto config = bench::small();
+  config.entries_by_eid = false;
+  edge it{config};
+  it.order(set_mappings{eid_table::make({local_route("10.1.0.0/16", host)}).value()});
+  it.receive_burst(host, {packet_builder{}.ip("10.1.0.8", "10.1.0.7").udp(1, 2).payload(bytes(32)).build(),
+                          query().payload(bytes(32)).build()});
+  CHECK(it.sent_flows() == flows{"0 1>2"});
+  CHECK(it.new_drops() == "no_route 1");
+}
+
+TEST_CASE("a connection outlives a stray RST also where its packets come behind others") {
+  edge it;
+  it.order(add_port{behind_router()});
+  it.order(set_classifier{linear_classifier_of({})});
+  it.order(set_mappings{eid_table::make({local_route("10.1.0.0/16", host), local_route("0.0.0.0/0", site)}).value()});
+  introduce(it, site, "198.51.100.254", "198.51.100.1");
+  const auto data = [](std::uint16_t port) { return request(port, tcp_flag::ack).payload(bytes(32)).build(); };
+  it.receive_burst(host, {data(1), data(2), request(2, tcp_flag::rst).build()});
+  it.receive_burst(host, {data(1), data(2)});
+  it.receive(site, reply(2).build());
+  it.advance(3s);
+  CHECK(it.channel.statistics().flows_now.value() == 2);
+}

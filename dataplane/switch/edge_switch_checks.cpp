@@ -2,6 +2,8 @@
 #include "dataplane/switch/edge_switch.hpp"
 #include "dataplane/wire/health_check.hpp"
 
+#include <algorithm>
+
 // Whether functions let packets through, and other edges are there. A check through a function is addressed from the
 // edge's end of one arm to that of the other: an address no flow of anybody has, and a packet the function has to
 // forward like all others.
@@ -24,7 +26,8 @@ void edge_switch::execute(send_check& order) noexcept {
     return;
   if (write_check(question, fields))
     return out_->release(question);
-  checks_[order.slot] = {ends->from->id, ends->to != ends->from ? ends->to->id : no_port};
+  checks_[order.slot] = {ends->from->id, ends->to != ends->from ? ends->to->id : no_port,
+                         std::max(checks_[order.slot].highest_sent, order.sequence)};
   counters_.checks[order.slot].sent.set(order.sequence);
   count_check(order.slot, question);
   send(*ends->from, next_hop(*ends->from, fields.destination), question);
@@ -45,7 +48,8 @@ bool edge_switch::take_check(const port_config& port, arrival& in) noexcept {
     tx_.push(port.id, in.frame, *out_);
     return true;
   }
-  if (is_for_us && port.id == way.asked_by && mark->sequence > counted.answered.value()) {
+  if (is_for_us && port.id == way.asked_by && mark->sequence > counted.answered.value() &&
+      mark->sequence <= way.highest_sent && mark->sent_ns <= now_ns_) {
     counted.round_trip_ns.set(now_ns_ - mark->sent_ns);
     counted.answers.add();
     counted.answered.set(mark->sequence);

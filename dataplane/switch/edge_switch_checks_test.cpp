@@ -146,3 +146,16 @@ TEST_CASE("a check between ports that are not there is refused") {
   CHECK(it.channel.statistics().commands_refused.value() == 1);
   CHECK(counted(it).sent.value() == 0);
 }
+
+TEST_CASE("an answer to a check that was never sent does not stand for all that follow") {
+  edge it;
+  it.order(through_function(1));
+  it.receive(out_arm, forwarded(it.sent().at(0)));
+  const auto answer = forwarded(it.sent().at(0));
+  auto forged = answer;
+  store_be32(&forged.at(parsed(forged).payload_offset + 16u), 0xffff'ffff); // its number
+  it.receive(in_arm, forged);
+  CHECK(counted(it).answered.value() == 0);
+  it.receive(in_arm, answer);
+  CHECK(counted(it).answered.value() == 1);
+}

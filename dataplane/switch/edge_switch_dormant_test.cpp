@@ -262,3 +262,22 @@ TEST_CASE("a large source ends no dormant connections of others, and its own go 
   CHECK(ended.size() == 128 / 8 + 1);
   CHECK(std::ranges::all_of(ended, [](const auto& each) { return to_string(each.forward.source) == "10.1.0.7"; }));
 }
+
+TEST_CASE("while the agent hears nothing, no more dormant connections end than make room") {
+  auto config = bench::small();
+  config.flows = 64;
+  config.when_full = switch_config::eviction::refuse;
+  edge it{config, {.commands = 64, .events = 4}};
+  for (std::uint16_t port = 1; port <= 64; ++port) {
+    establish(it, port);
+    it.advance(10s);
+  }
+  it.advance(2min);
+  REQUIRE(dormant(it) == 64);
+  crowd(it, 16);
+  for (int look = 0; look < 64; ++look) {
+    (void)it.events();
+    it.advance(500ms);
+  }
+  CHECK(dormant(it) == 60);
+}

@@ -178,6 +178,8 @@ bool edge_switch::program(std::uint32_t index, const flow_plan& planned, displac
       stay_of(planned.routes) != 0 && flow.ends != former_ends && !(is_entered && flows_.about(index).owner);
   const auto wanted = planned.program->entries();
   flows_.count_here(index, wanted.empty() ? flow::no_account : slot.account);
+  if (flows_.about(index).owner) // the path may have another account by now, as after a restart
+    flows_.count_on(index, slot.account);
   if (is_entered && std::ranges::find(wanted, flow_entry{*is_entered, {}}) == wanted.end()) {
     flows_.clear_entries(index);
     is_entered.reset();
@@ -189,6 +191,8 @@ bool edge_switch::program(std::uint32_t index, const flow_plan& planned, displac
       continue;
     if (const auto standing = flows_.find(planned.keys[i])) {
       const auto other = standing.flow;
+      if (other == index) // a tuple that is its own reverse has one key for both directions
+        continue;
       if (flows_[other].what == flow::kind::pending)
         displaced.slots[displaced.count++] = flows_[other].hold;
       flows_.remove(other);
@@ -331,6 +335,8 @@ void edge_switch::evict_for(std::size_t flows, std::size_t entries, flow_origin 
       return;
     if (flows_.wake(victim, now_ns_) && (only_dormant || flows_.is_kept(victim)))
       continue;
+    if (flows_.about(victim).owner && !border_.can_emit()) // it would end, and keep its place until that is told
+      return;
     end_flow(victim, removal::evicted);
   }
 }
@@ -350,7 +356,7 @@ bool edge_switch::revive(const arrival& in) noexcept {
         (is_checked && !is_source_attached(in)))
       return false;
     const auto& [forward, tenant] = std::tie(flows_.about(index).forward, flows_.about(index).tenant);
-    flow.rules_generation = rules_generation_;
+    flow.rules_generation = 0; // the rules that let it pass may have been others
     set_routes(flow, routes_of(tenant, forward));
     const auto way = forward == flow_of(in) ? direction::forward : direction::reverse;
     if (!is_judged_by_packet(in) && !flows_.add_entry(index, in.where, {way, 0}))

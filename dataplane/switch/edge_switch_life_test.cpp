@@ -463,3 +463,14 @@ TEST_CASE("a barrier is answered behind the paths that were kept for their flows
   CHECK(std::get<packet_in>(told[0]).spi == path);
   CHECK(std::get<barrier_passed>(told[1]).id == 7);
 }
+
+TEST_CASE("a flow that is its own reverse is a flow as any other") {
+  edge it;
+  const auto to_itself = packet_builder{}.ip("10.1.0.7", "10.1.0.7").tcp(80, 80, tcp_flag::syn).build();
+  it.receive(host, to_itself);
+  decide(it, it.packet_ins().at(0), elsewhere());
+  it.receive(host, to_itself);
+  CHECK(it.sent_flows() == flows{"1 100/255 80>80", "1 100/255 80>80"});
+  it.advance(61s);
+  CHECK(std::get<flow_removed>(it.events().at(0)).packets == 2);
+}

@@ -119,3 +119,16 @@ TEST_CASE("a sweep of empty addresses asks few questions, and keeps no reply fro
   CHECK(it.sent_flows() == flows{"1 5000>53", "0 0>0", "0 53>5000"});
   CHECK(it.new_drops() == "none");
 }
+
+TEST_CASE("streams to a few hosts that are gone keep no other from being asked for") {
+  auto config = bench::small();
+  config.neighbours = 64;
+  config.held_for_neighbours = 20;
+  config.held_packets_per_neighbour = 5;
+  edge it{config};
+  for (std::uint32_t i = 0; i < 4; ++i)
+    it.receive_burst(under, std::vector(10, answer_to(subscriber(i))));
+  (void)it.sent();
+  it.receive(under, answer_to(subscriber(4)));
+  CHECK(it.sent().size() == 1);
+}

@@ -108,6 +108,7 @@ std::size_t edge_switch::follow_way_hits(std::size_t from, std::size_t count) no
     if (flow.what != flow::kind::by_eid || flow.eid_generation != eid_generation ||
         flow.rules_generation != rules_generation ||
         flow.routes[static_cast<std::size_t>(entry->step.way)] != way.route ||
+        (flow.tcp_state & flow::sent_rst) != 0 || // what is acknowledged after it has to be noted
         (ip.tcp_flags() & (tcp_flag::syn | tcp_flag::fin | tcp_flag::rst)) != 0 ||
         way.near.contains(ip.wire_destination()) || ip_bytes > way.mtu)
       break;
@@ -254,7 +255,7 @@ bool edge_switch::deliver_simple(const simple_arrival& in, port_id id) noexcept 
 
 /// As route_simple(), where `route` leads by the way that is known.
 bool edge_switch::follow_way(const simple_arrival& in, const eid_route* route) noexcept {
-  if (route != way_.route || !way_.carries(in.ip))
+  if (route == nullptr || route != way_.route || !way_.carries(in.ip)) // a way to a host or a function has no route
     return false;
   take_way(in);
   return true;

@@ -158,4 +158,5 @@ TEST_CASE("a path that gets another account does not seem idle there") {
   it.order(set_path{here(), 7});
   it.advance(1ms);
   CHECK(it.channel.statistics().paths[7].flows_here.value() == busy_edge::count);
+  CHECK(it.channel.statistics().paths[7].flows_now.value() == busy_edge::count);
 }

@@ -53,6 +53,7 @@ public:
   void retire() noexcept;
   /// For events that can wait: they leave half of the room to those that can't.
   [[nodiscard]] bool has_room_to_spare() const noexcept { return events_.size() < events_.capacity() / 2; }
+  [[nodiscard]] bool can_emit() const noexcept { return events_.size() < events_.capacity(); }
   /// False when the agent is too far behind.
   [[nodiscard]] bool emit(const event& news) noexcept {
     has_news_ = true;

@@ -143,7 +143,7 @@ expected<void, submit_error> lcore_group::submit(command&& order) {
   if (const auto* flow = std::get_if<disown_flow>(&order))
     return to(spread_.owner_of(flow->forward.source, flow->forward.destination));
   if (const auto* question = std::get_if<probe>(&order)) {
-    const auto owner = spread_.owner_of(question->frame);
+    const auto owner = spread_.owner_of(question->frame, ports_.find(question->port));
     return to(owner == lcore_spread::everyone ? 0 : owner);
   }
   if (const auto* check = std::get_if<send_check>(&order)) {

@@ -128,6 +128,7 @@ switch_config share_of(const switch_config& whole, std::size_t lcore, const lcor
   out.packet_ins_per_port = share_of_rate(whole.packet_ins_per_port, lcores);
   out.packet_ins_per_tenant = share_of_rate(whole.packet_ins_per_tenant, lcores);
   out.icmp_errors_per_port = share_of_rate(whole.icmp_errors_per_port, lcores);
+  out.answers_neighbours = lcore == 0;
   if (!whole.file.path.empty())
     out.file.path += "." + std::to_string(lcore) + "of" + std::to_string(lcores);
   out.file.fingerprint += spread.seed();

@@ -80,7 +80,7 @@ std::size_t lcore_spread::owner_of(const ip_address& one, const ip_address& othe
   return static_cast<std::size_t>((mixed >> 32) * lcores_ >> 32);
 }
 
-std::size_t lcore_spread::owner_of(byte_view frame) const noexcept {
+std::size_t lcore_spread::owner_of(byte_view frame, port_kind by) const noexcept {
   if (lcores_ == 1 || frame.size() < ethernet_header_bytes + vlan_tag_bytes)
     return 0;
   std::size_t l3 = ethernet_header_bytes;
@@ -90,32 +90,30 @@ std::size_t lcore_spread::owner_of(byte_view frame) const noexcept {
     l3 += vlan_tag_bytes;
   }
   const auto ip = frame.subspan(l3);
-  if (type == ethertype::arp) {
-    constexpr std::uint16_t reply = 2; // RFC 826
-    if (ip.size() < arp_message_bytes)
-      return 0;
-    const bool is_gratuitous = load_be32(ip.data() + 14) == load_be32(ip.data() + 24);
-    return load_be16(ip.data() + 6) == reply || is_gratuitous ? everyone : 0;
-  }
+  if (type == ethertype::arp)
+    return ip.size() < arp_message_bytes ? 0 : everyone;
   address_pair of;
   if ((type != ethertype::ipv4 && type != ethertype::ipv6) || !read_addresses(ip, of))
     return 0;
   if (of.protocol == ip_protocol::icmp6 && !of.payload.empty() &&
-      load_u8(of.payload.data()) == icmp_type::neighbour_advertisement)
+      (load_u8(of.payload.data()) == icmp_type::neighbour_solicitation ||
+       load_u8(of.payload.data()) == icmp_type::neighbour_advertisement))
     return everyone;
   address_pair inner;
-  if (read_addresses(carried(of), inner))
+  const bool is_underlay = by == port_kind::underlay;
+  const bool is_carried = is_underlay && read_addresses(carried(of), inner);
+  if (is_carried)
     of = inner;
   if (read_addresses(quoted(of), inner)) {
     of = inner;
-    if (read_addresses(carried(of), inner)) // the underlay's word about an overlay packet
+    if (is_underlay && !is_carried && read_addresses(carried(of), inner)) // the underlay's word about an overlay packet
       of = inner;
   }
   return owner_of(of.source, of.destination);
 }
 
 rss_stage::rss_stage(const lcore_spread& spread, std::function<void(std::size_t)> wake)
-    : spread_{spread}, wake_{std::move(wake)}, rings_(spread.lcores() * spread.lcores()) {
+    : spread_{spread}, wake_{std::move(wake)}, rings_(spread.lcores() * spread.lcores()), turns_(spread.lcores()) {
   for (std::size_t i = 0; i < rings_.size(); ++i)
     if (i / spread.lcores() != i % spread.lcores())
       rings_[i] = std::make_unique<spsc_ring<packet>>(ring_frames);
@@ -129,17 +127,22 @@ void rss_stage::hand_over(std::size_t from, std::size_t to, const packet& frame,
   buffers.release(frame);
 }
 
-std::size_t rss_stage::sort(std::size_t here, std::span<packet> burst, tx_sink& buffers, counters& counted) noexcept {
+std::size_t rss_stage::sort(std::size_t here, std::span<packet> burst, const port_table& ports, tx_sink& buffers,
+                            counters& counted) noexcept {
   const auto lcores = spread_.lcores();
   if (lcores == 1)
     return burst.size();
   std::size_t own = 0;
   std::array<bool, max_lcores> has_news{};
   for (const auto& frame : burst) {
-    const auto owner = spread_.owner_of(frame.view());
+    const auto owner = spread_.owner_of(frame.view(), ports.find(frame.in_port));
     if (owner == lcore_spread::everyone) {
       for (std::size_t to = 0; to < lcores; ++to)
-        if (packet copy; to != here && buffers.allocate(copy) && copy.set_length(frame.length)) {
+        if (packet copy; to != here && buffers.allocate(copy)) {
+          if (!copy.set_length(frame.length)) {
+            buffers.release(copy);
+            break;
+          }
           std::memcpy(copy.data, frame.data, frame.length);
           copy.in_port = frame.in_port;
           hand_over(here, to, copy, buffers, counted);
@@ -161,10 +164,13 @@ std::size_t rss_stage::sort(std::size_t here, std::span<packet> burst, tx_sink& 
 
 std::size_t rss_stage::take(std::size_t here, std::span<packet> out) noexcept {
   std::size_t count = 0;
-  for (std::size_t from = 0; from < spread_.lcores(); ++from)
-    if (from != here)
-      while (count < out.size() && ring(from, here).pop(out[count]))
-        ++count;
+  auto& from = turns_[here].from;
+  for (auto left = spread_.lcores(); left > 0 && count < out.size(); --left) {
+    while (from != here && count < out.size() && ring(from, here).pop(out[count]))
+      ++count;
+    if (++from == spread_.lcores())
+      from = 0;
+  }
   return count;
 }
 

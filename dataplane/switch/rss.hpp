@@ -11,6 +11,7 @@
 #include "base/net.hpp"
 #include "base/spsc_ring.hpp"
 #include "dataplane/switch/counters.hpp"
+#include "dataplane/switch/port_table.hpp"
 #include "dataplane/switch/tx_sink.hpp"
 
 #include <functional>
@@ -32,11 +33,15 @@ public:
   [[nodiscard]] std::uint64_t seed() const noexcept { return seed_; }
   [[nodiscard]] std::size_t owner_of(const ip_address& one, const ip_address& other) const noexcept;
 
-  /// Answers to ARP and ND concern all lcores, as each has its own neighbours.
+  /// ARP and ND concern all lcores, as each has its own neighbours.
   static constexpr std::size_t everyone = SIZE_MAX;
   /// Reads no further than the addresses; what can't be read is the first lcore's to drop. Cost: about 5 ns, 20 through
-  /// an overlay header.
-  [[nodiscard]] std::size_t owner_of(byte_view frame) const noexcept;
+  /// an overlay header. @param by the kind of port it came by: a host's own tunnels are flows as any others.
+  [[nodiscard]] std::size_t owner_of(byte_view frame, port_kind by) const noexcept;
+  /// @param by null: a port that is not known.
+  [[nodiscard]] std::size_t owner_of(byte_view frame, const port_config* by) const noexcept {
+    return owner_of(frame, by != nullptr ? by->kind : port_kind::attachment);
+  }
 
 private:
   std::size_t lcores_;
@@ -56,7 +61,7 @@ public:
 
   /// Takes what is others' out of `burst`, which lcore `here` received. @return how many, at the front and in order,
   /// are its own. What a ring has no room for is dropped and counted.
-  [[nodiscard]] std::size_t sort(std::size_t here, std::span<packet> burst, tx_sink& buffers,
+  [[nodiscard]] std::size_t sort(std::size_t here, std::span<packet> burst, const port_table& ports, tx_sink& buffers,
                                  counters& counted) noexcept;
 
   /// What others received for lcore `here`. @return how many were written to the front of `out`.
@@ -76,6 +81,11 @@ private:
   const std::function<void(std::size_t)> wake_;
   /// None from an lcore to itself.
   std::vector<std::unique_ptr<spsc_ring<packet>>> rings_;
+  /// Of each lcore, whose ring it looks into first the next time: one that is never empty must not starve the others.
+  struct alignas(64) turn {
+    std::size_t from = 0;
+  };
+  std::vector<turn> turns_;
 };
 
 } // namespace glocal::dataplane

@@ -2,6 +2,7 @@
 // them on threads, for ThreadSanitizer too.
 
 #include "dataplane/switch/lcore_group.hpp"
+#include "dataplane/switch/lcore_share.hpp"
 #include "dataplane/switch/testing/edge_bench.hpp"
 
 #include <atomic>
@@ -15,8 +16,11 @@ using namespace glocal::dataplane::testing;
 
 namespace {
 
+std::size_t owner(const lcore_spread& spread, byte_view frame) {
+  return spread.owner_of(frame, port_kind::underlay);
+}
 std::size_t owner(const lcore_spread& spread, const packet_builder& frame) {
-  return spread.owner_of(frame.build());
+  return owner(spread, frame.build());
 }
 
 /// An ICMP message of this type about the packet in `quoted`.
@@ -35,7 +39,7 @@ TEST_CASE("all that concerns a connection belongs to one lcore") {
   for (int i = 0; i < 2000; ++i) {
     const auto host = "10.1." + std::to_string(i / 250) + "." + std::to_string(1 + i % 250);
     const auto there = packet_builder{}.ip(host, "203.0.113.9").tcp(51514, 80).build();
-    const auto wanted = spread.owner_of(there);
+    const auto wanted = owner(spread, there);
     ++connections[wanted];
     INFO(host);
     REQUIRE(owner(spread, packet_builder{}.ip("203.0.113.9", host).tcp(80, 51514)) == wanted);
@@ -43,14 +47,21 @@ TEST_CASE("all that concerns a connection belongs to one lcore") {
     // A router's word about it, and how other edges send it.
     REQUIRE(owner(spread, packet_builder{}.ip("192.0.1.254", host).raw(ip_protocol::icmp, message_about(11, there))) ==
             wanted);
-    REQUIRE(spread.owner_of(from_overlay(there, at_step(200, 255))) == wanted);
-    REQUIRE(spread.owner_of(from_overlay(there, {.instance_id = 3})) == wanted);
+    REQUIRE(owner(spread, from_overlay(there, at_step(200, 255))) == wanted);
+    REQUIRE(owner(spread, from_overlay(there, {.instance_id = 3})) == wanted);
     REQUIRE(owner(spread, packet_builder{}
                               .ip("192.0.2.254", "192.0.2.1")
                               .raw(ip_protocol::icmp, message_about(11, from_overlay(there, at_step(200, 255))))) ==
             wanted);
+    // The host's own tunnel, and another edge's packet with an error about that.
+    const auto tunnelled = from_overlay(query().build(), {}, host, "203.0.113.9");
+    REQUIRE(spread.owner_of(tunnelled, port_kind::attachment) == wanted);
+    const auto error =
+        packet_builder{}.ip("198.51.100.1", host).raw(ip_protocol::icmp, message_about(11, tunnelled)).build();
+    REQUIRE(spread.owner_of(error, port_kind::attachment) == wanted);
+    REQUIRE(owner(spread, from_overlay(error, {})) == wanted);
     // A later fragment, which has no ports.
-    REQUIRE(spread.owner_of(with_byte(there, 21, 8)) == wanted);
+    REQUIRE(owner(spread, with_byte(there, 21, 8)) == wanted);
     REQUIRE(spread.owner_of(parse_ip(host).value(), parse_ip("203.0.113.9").value()) == wanted);
   }
   for (const auto each : connections)
@@ -59,16 +70,16 @@ TEST_CASE("all that concerns a connection belongs to one lcore") {
         owner(spread, packet_builder{}.ip("2001:db8::9", "2001:db8::7").tcp(2, 1)));
 }
 
-TEST_CASE("answers of neighbours are everyone's, and what can't be read is the first lcore's") {
+TEST_CASE("what neighbours say is everyone's, and what can't be read is the first lcore's") {
   const lcore_spread spread{4, 42};
-  CHECK(spread.owner_of(arp_reply(host_mac, "10.1.0.7", edge_mac, "10.1.0.1")) == lcore_spread::everyone);
-  CHECK(spread.owner_of(arp_request(host_mac, "10.1.0.7", "10.1.0.1")) == 0);
-  CHECK(spread.owner_of(arp_request(host_mac, "10.1.0.7", "10.1.0.7")) == lcore_spread::everyone);
+  CHECK(owner(spread, arp_reply(host_mac, "10.1.0.7", edge_mac, "10.1.0.1")) == lcore_spread::everyone);
+  CHECK(owner(spread, arp_request(host_mac, "10.1.0.7", "10.1.0.1")) == lcore_spread::everyone);
+  CHECK(owner(spread, arp_request(host_mac, "10.1.0.7", "10.1.0.7")) == lcore_spread::everyone);
   const auto whole = from_overlay(request().build(), at_step(200, 255));
   for (std::size_t length = 0; length < 40; ++length)
-    CHECK(spread.owner_of(byte_view{whole}.first(length)) < 4);
+    CHECK(owner(spread, byte_view{whole}.first(length)) < 4);
   for (std::size_t length = 40; length < whole.size(); ++length)
-    CHECK(spread.owner_of(byte_view{whole}.first(length)) < 4);
+    CHECK(owner(spread, byte_view{whole}.first(length)) < 4);
 }
 
 namespace {
@@ -104,7 +115,7 @@ struct lcore_bench {
     config.flows = config.held_packets = config.holds = 4096;
     config.packet_ins_per_port = config.packet_ins_per_tenant = 0;
     for (std::size_t i = 0; i < count; ++i)
-      lcores.push_back(std::make_unique<edge_switch>(config, border.channel(i), now_ns));
+      lcores.push_back(std::make_unique<edge_switch>(share_of(config, i, spread), border.channel(i), now_ns));
   }
   ~lcore_bench() {
     for (auto& each : lcores)
@@ -122,6 +133,31 @@ struct lcore_bench {
     const auto taken = border.submit(std::move(what));
     REQUIRE(taken.has_value());
     run();
+  }
+  /// By `host`; what is another lcore's waits in its ring.
+  void receive(std::size_t lcore, const bytes& frame) {
+    auto one = sink.make(frame, host);
+    const auto own =
+        stage.sort(lcore, {&one, 1}, lcores[lcore]->ports(), sink, border.channel(lcore).mutable_counters());
+    lcores[lcore]->process_burst({&one, own}, now_ns, sink);
+  }
+  /// One from its rings. @return its length; 0: there was none.
+  std::size_t take(std::size_t lcore) {
+    packet one{};
+    const auto count = stage.take(lcore, {&one, 1});
+    lcores[lcore]->process_burst({&one, count}, now_ns, sink);
+    return one.length;
+  }
+  /// To 10.1.0.7 from its link.
+  [[nodiscard]] bytes frame_for(std::size_t lcore, std::size_t payload_bytes = 0) const {
+    for (int i = 8;; ++i)
+      if (auto frame = packet_builder{}
+                           .ip("10.1.0." + std::to_string(i), "10.1.0.7")
+                           .udp(1, 2)
+                           .payload(bytes(payload_bytes))
+                           .build();
+          owner(spread, frame) == lcore)
+        return frame;
   }
   /// Each lcore does what it was told.
   void run() {
@@ -151,6 +187,35 @@ TEST_CASE("commands reach all lcores or none") {
   CHECK(edge.border.channel(1 - full).has_room());
   edge.run();
   CHECK(edge.border.submit(known_rlocs({})).has_value());
+}
+
+TEST_CASE("a flood that one lcore hands over does not keep another's frames waiting") {
+  lcore_bench edge{3};
+  const auto rare = edge.frame_for(2, 100);
+  edge.receive(1, rare);
+  bool has_come = false;
+  for (int round = 0; round < 3; ++round) {
+    edge.receive(0, edge.frame_for(2));
+    has_come |= edge.take(2) == rare.size();
+  }
+  CHECK(has_come);
+  CHECK(edge.take(2) > 0);
+}
+
+TEST_CASE("all lcores learn where a neighbour is from its question, and one answers") {
+  lcore_bench edge{2};
+  edge.order(add_port{attachment(host, "10.1.0.1/16")});
+  edge.order(set_classifier{http_service()});
+  edge.order(set_mappings{testing::edge::routes()});
+  for (const auto* target : {"10.1.0.1", "10.1.0.2"}) {
+    edge.receive(0, arp_request(host_mac, "10.1.0.7", target));
+    (void)edge.take(1);
+  }
+  CHECK(edge.border.statistics().ports[host].tx_packets.value() == 1);
+  CHECK(edge.border.statistics().drops[static_cast<std::size_t>(drop_reason::not_for_us)].value() == 1);
+  edge.receive(1, edge.frame_for(1));
+  CHECK(edge.border.statistics().ports[host].tx_packets.value() == 2);
+  CHECK(edge.border.statistics().held_now.value() == 0);
 }
 
 TEST_CASE("a barrier is passed when the last lcore has passed it") {
@@ -271,7 +336,8 @@ TEST_CASE("lcores on threads are one switch: each flow is asked about once, wher
         (void)edge.lcores[i]->execute_commands(edge.now_ns, edge.sink);
         const auto burst = waiting.first(std::min<std::size_t>(waiting.size(), 32));
         waiting = waiting.subspan(burst.size());
-        const auto own = edge.stage.sort(i, burst, edge.sink, edge.border.channel(i).mutable_counters());
+        const auto own =
+            edge.stage.sort(i, burst, edge.lcores[i]->ports(), edge.sink, edge.border.channel(i).mutable_counters());
         edge.lcores[i]->process_burst(burst.first(own), edge.now_ns, edge.sink);
         std::array<packet, 32> others;
         const auto taken = edge.stage.take(i, others);

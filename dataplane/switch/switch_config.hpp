@@ -103,6 +103,8 @@ struct switch_config {
   std::uint32_t solicit_attempts = 5;
   /// Confirmed neighbours are asked again after so long, while they go on being used (RFC 4861: REACHABLE_TIME 30 s).
   std::chrono::nanoseconds reachable_time = std::chrono::seconds{30};
+  /// All lcores learn from a neighbour's question, and one answers it.
+  bool answers_neighbours = true;
 
   /// Remote RLOCs at once, in both encapsulation formats.
   std::size_t tunnels = 4096;

@@ -342,3 +342,13 @@ TEST_CASE("a restored flow that the agent installs again stays on its path while
   after.advance(1s);
   CHECK(after.events().empty());
 }
+
+TEST_CASE("a service that came while the edge was down takes the datagrams that passed before") {
+  warm_edge node;
+  node.start().receive(host, query().build());
+  auto& after = node.start();
+  after.order(set_classifier{linear_classifier_of({rule{}})});
+  after.receive(host, query().build());
+  CHECK(after.sent().empty());
+  CHECK(after.packet_ins().size() == 1);
+}

@@ -409,7 +409,7 @@ void simulated_cluster::arrive(frame_on_wire one) {
     return;
   std::ranges::copy(std::as_bytes(std::span{port->mac.octets}), one.frame.begin());
   const auto& edge = *one.to->edge;
-  const auto owner = edge.spread.owner_of(one.frame);
+  const auto owner = edge.spread.owner_of(one.frame, port);
   for (std::size_t i = 0; i < edge.lcores.size(); ++i)
     if (owner == i || owner == dataplane::lcore_spread::everyone) {
       const auto packet = pool_.make(one.frame, port->id);
