@@ -33,7 +33,7 @@ target_precompile_headers(glocal_runtime REUSE_FROM glocal_caf_pch)
 
 glocal_test(runtime_test
   SOURCES frame_test.cpp observed_test.cpp scheduler_test.cpp supervisor_test.cpp tcp_transport_test.cpp tls_transport_test.cpp
-          tracer_test.cpp transport_faults_test.cpp transport_test.cpp
+          tracer_test.cpp transport_faults_test.cpp transport_test.cpp tcp_connection_test.cpp
   LINKS glocal_runtime)
 target_precompile_headers(runtime_test REUSE_FROM glocal_caf_pch)
 

@@ -179,8 +179,8 @@ void peer_link::answer(const std::shared_ptr<inbound>& in, caf::message_id id, c
     const auto body = reply.view();
     if (body.size() > max_body_bytes || body.size() % 8 != 0)
       problem = {transport_errc::too_large, "reply of " + std::to_string(body.size()) + " bytes"};
-    else if (in->via->queued() > context_.limits.max_queued_bytes)
-      problem = {transport_errc::overloaded, "too many replies wait for " + node_};
+    else if (in->via->queued() > context_.limits.max_queued_bytes) // not `overloaded`: it was carried out
+      problem = {transport_errc::timeout, "too many replies wait for " + node_};
     else {
       due_push due;
       {
@@ -214,6 +214,9 @@ void peer_link::answer(const std::shared_ptr<inbound>& in, caf::message_id id, c
 }
 
 void peer_link::fail(inbound& in, std::uint32_t correlation, std::uint16_t kind, const failure& value) {
+  // A peer that asks and does not read: no window holds these back.
+  if (in.via->queued() > 2 * (context_.limits.max_queued_bytes + context_.limits.window_bytes))
+    return;
   due_push due;
   {
     const std::scoped_lock lock{mutex_};

@@ -46,7 +46,23 @@ void tcp_connection::push() {
 }
 
 outbox::outcome tcp_connection::flush(int rounds) {
-  return outbox_.flush([this](byte_view rest) { return write_some(rest); }, rounds);
+  const auto outcome = outbox_.flush([this](byte_view rest) { return write_some(rest); }, rounds);
+  // The outbox is done with what the filter has taken, and the socket may not be.
+  return outcome == outbox::outcome::empty && has_unsent() && outbox_.claim() ? outbox::outcome::blocked : outcome;
+}
+
+bool tcp_connection::has_unsent() {
+  if (!filter_)
+    return false;
+  const std::scoped_lock lock{filter_mutex_};
+  return wire_sent_ < wire_out_.size();
+}
+
+bool tcp_connection::awaits_handshake() {
+  if (!filter_ || has_unsent())
+    return false;
+  const std::scoped_lock lock{filter_mutex_};
+  return !filter_->ready();
 }
 
 std::ptrdiff_t tcp_connection::send_some(byte_view wire) const {
@@ -117,7 +133,7 @@ tcp_connection::chunk tcp_connection::read(std::span<std::byte> buffer) {
   }
   // What it has to say, and what has waited for the end of its handshake.
   const bool responsible = speak && outbox_.claim();
-  if (responsible || blocked)
+  if (responsible || std::exchange(blocked, false))
     io_->post_flush(shared_from_this());
   return out;
 }

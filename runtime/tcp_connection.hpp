@@ -52,6 +52,8 @@ public:
   [[nodiscard]] std::string remote_address() const;
   /// As outbox::flush. REQUIRES: this thread is responsible.
   [[nodiscard]] outbox::outcome flush(int rounds);
+  /// Nothing can be written before more of the filter's handshake has been read.
+  [[nodiscard]] bool awaits_handshake();
 
   struct chunk {
     byte_view data;
@@ -69,8 +71,10 @@ public:
 
   stage at = stage::accepted;
   bool dialled = false;
-  /// The socket takes no more: epoll tells when it does.
+  /// The I/O thread is responsible, and waits for the socket or the handshake; no flush is posted.
   bool blocked = false;
+  /// Epoll tells when the socket has room.
+  bool watches_room = false;
   /// Something came.
   bool heard = false;
   /// Whom we dialled, or who said hello.
@@ -83,6 +87,8 @@ public:
   [[nodiscard]] const stream_filter* filter() const noexcept { return filter_.get(); }
 
 private:
+  /// Of what the filter has made.
+  [[nodiscard]] bool has_unsent();
   [[nodiscard]] std::ptrdiff_t write_some(byte_view plain);
   [[nodiscard]] std::ptrdiff_t send_some(byte_view wire) const;
 

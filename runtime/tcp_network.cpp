@@ -287,18 +287,20 @@ bool tcp_network::on_frames(const connection_ptr& one, byte_view run) {
 void tcp_network::flush(const connection_ptr& one) {
   if (one->at == stage::ended)
     return;
-  switch (one->flush(flush_rounds)) {
+  const auto watch_room = [&](bool is_wanted) {
+    if (std::exchange(one->watches_room, is_wanted) != is_wanted)
+      watch(one->fd(), is_wanted ? EPOLLIN | EPOLLOUT : EPOLLIN, one.get(), true);
+  };
+  const auto outcome = one->flush(flush_rounds);
+  one->blocked = outcome == outbox::outcome::blocked;
+  switch (outcome) {
   case outbox::outcome::empty:
-    if (std::exchange(one->blocked, false))
-      watch(one->fd(), EPOLLIN, one.get(), true);
+    watch_room(false);
     // A last word is said.
     if (one->at == stage::closing)
       ::shutdown(one->fd(), SHUT_WR);
     break;
-  case outbox::outcome::blocked:
-    if (!std::exchange(one->blocked, true))
-      watch(one->fd(), EPOLLIN | EPOLLOUT, one.get(), true);
-    break;
+  case outbox::outcome::blocked: watch_room(!one->awaits_handshake()); break;
   case outbox::outcome::more: wake_->post_flush(one); break;
   case outbox::outcome::broken: on_ended(one, socket_error(one->fd())); break;
   }
@@ -412,7 +414,7 @@ bool tcp_network::on_first_frame(const connection_ptr& one, const frame_header& 
     drop(other);
   }
   establish(one, link, *theirs);
-  return true;
+  return one->at == stage::established;
 }
 
 void tcp_network::establish(const connection_ptr& one, peer_link& link, const hello& theirs) {
@@ -427,7 +429,8 @@ void tcp_network::establish(const connection_ptr& one, peer_link& link, const he
   retries_.erase(theirs.node);
   if (!one->dialled)
     say_hello(one);
-  link.connected(one, theirs.window_bytes);
+  if (one->at == stage::established) // the hello may have found it broken
+    link.connected(one, theirs.window_bytes);
 }
 
 /// Why we don't talk to them; empty when we do.

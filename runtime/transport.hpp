@@ -121,7 +121,7 @@ struct transport_limits {
   /// it requests fail as `overloaded` and casts are lost. 12 000 small messages: several milliseconds of a flood, and
   /// with what mailboxes and both sides' buffers add to it well below 16 MB.
   std::size_t window_bytes = std::size_t{4} << 20;
-  /// Of replies that wait for the socket; beyond it a request is answered as `overloaded`.
+  /// Of replies that wait for the socket; beyond it a reply is dropped, and its requester told `timeout` at once.
   std::size_t max_queued_bytes = std::size_t{8} << 20;
   /// Requests outstanding at one peer.
   std::size_t max_outstanding = 65536;
