@@ -242,6 +242,17 @@ std::optional<std::size_t> length_of(const std::string& header) {
   return out;
 }
 
+/// The library would copy an answer for each of thousands of ranges, inflate a body to any size, and compress at
+/// Brotli's slowest.
+void ignore_unbounded_wishes(httplib::Request& request) {
+  request.ranges.clear();
+  request.headers.erase("Content-Encoding");
+  const bool takes_gzip = request.get_header_value("Accept-Encoding").find("gzip") != std::string::npos;
+  request.headers.erase("Accept-Encoding");
+  if (takes_gzip)
+    request.set_header("Accept-Encoding", "gzip");
+}
+
 } // namespace
 
 bounded_server::bounded_server(const limits& bounds, event_streams* streams) : limits_{bounds}, streams_{streams} {
@@ -358,7 +369,8 @@ bool bounded_server::serve(api_socket& connection) {
       return true;
     std::optional<std::size_t> body;
     bool closed = false;
-    const bool answered = process_request(stream, left == 1, closed, [&](const httplib::Request& request) {
+    const bool answered = process_request(stream, left == 1, closed, [&](httplib::Request& request) {
+      ignore_unbounded_wishes(request);
       if (!request.has_header("Transfer-Encoding"))
         body = length_of(request.get_header_value("Content-Length"));
       stream.head_is_in();

@@ -215,6 +215,15 @@ TEST_CASE("without a token, curl on this machine reads") {
   CHECK(node.changes == 1);
 }
 
+TEST_CASE("nobody has an answer multiplied or compressed slowly, or a body inflated") {
+  served node{token};
+  const std::string bearer = std::string{"Authorization: Bearer "} + token;
+  for (const auto* wish : {"Range: bytes=0-,0-,0-", "Accept-Encoding: br"})
+    CHECK(curl({"-H", bearer, "-H", wish, node.url("/metrics")}).body == "x 1\n");
+  CHECK_THAT(curl({"-H", bearer, "--compressed", node.url("/metrics")}).head, Catch::Contains("Encoding: gzip"));
+  CHECK(curl({"-H", bearer, "-H", "Content-Encoding: gzip", "-d", "{}", node.url("/api/v1/thing")}).status == 200);
+}
+
 TEST_CASE("what there is to ask is listed") {
   served node{""};
   const auto listed = json::parse(curl({node.url("/api/v1")}).body);
