@@ -196,6 +196,7 @@ checkpoint replica::committed() const {
 void replica::on(disk_failed_event&) {
   step_down();
   role_ = replica_role::failed;
+  is_member_ = false; // it hears of no further view, and its rows only get older
   incoming_.reset();
   writes_.clear();
   unwritten_ = {};

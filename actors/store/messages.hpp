@@ -343,10 +343,16 @@ struct enter_generation {
 struct fenced {
   std::vector<store::slot_copy> copies;
 };
+/// The node to its register, when it changes: whether its disk has failed or stands still.
+struct disk_health {
+  bool is_faulty = false;
+};
 /// To the node, for its register: if that is embedded at `node`, it goes to another one that is not drained.
 struct vacate_register {
   store::node_name node;
   store::copy_list drained;
+  /// Of some slot, whatever the cluster file wants: the other copies may still be under way.
+  bool has_only_copy = false;
 }; // → vacated
 struct vacated {
   bool has_moved = false;
@@ -414,4 +420,5 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::enter_generation)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::fenced)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::vacate_register)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::vacated)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::disk_health)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::store_messages::run)

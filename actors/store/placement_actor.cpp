@@ -22,6 +22,13 @@ constexpr std::chrono::milliseconds views_patience{3000};
 /// Of an operator's change against other changes; each is a round trip.
 constexpr int most_attempts = 8;
 constexpr store::watch_id row_watch = 1;
+/// Five times a second: all of 256 slots within seven seconds.
+constexpr std::size_t doubted_at_once = 8;
+
+bool has_only_copy(const store::placement& now, const store::node_name& node) {
+  const store::copy_list alone{node};
+  return std::ranges::count(now.slots, alone) + std::ranges::count(now.moves, alone, &store::slot_move::from) > 0;
+}
 
 std::string text_of(const bytes& value) {
   return {reinterpret_cast<const char*>(value.data()), value.size()};
@@ -131,7 +138,8 @@ bool placement_actor::plans() const {
   for (const auto& node : settings_.ring->nodes()) {
     if (node.name == transport_.node)
       return true;
-    if (peers_.contains(node.name))
+    // That one may be drained because its disk has failed, and then has no register to read.
+    if (peers_.contains(node.name) && !(now_ && std::ranges::count(now_->drained, node.name) > 0))
       return false;
   }
   return false;
@@ -172,6 +180,10 @@ void placement_actor::plan() {
   if (now_)
     for (const auto& move : now_->moves)
       fresh.push_back(move.slot);
+  // Nothing moves although something should: news of a view may have been lost.
+  if (now_ && fresh.empty() && (left_ > 0 || now_->evening))
+    while (fresh.size() < doubted_at_once)
+      fresh.push_back(static_cast<store::slot_id>(next_doubted_++ % now_->slots.size()));
   ask_views(std::move(fresh), [this](const views& known) {
     planning_ = false;
     if (!known.empty())
@@ -229,7 +241,9 @@ caf::response_promise placement_actor::drain(const messages::drain_request& aske
     mark(asked, promise);
     return promise;
   }
-  request(node, views_patience, messages::vacate_register{asked.node, now_ ? now_->drained : store::copy_list{}})
+  request(node, views_patience,
+          messages::vacate_register{asked.node, now_ ? now_->drained : store::copy_list{},
+                                    now_ && has_only_copy(*now_, asked.node)})
       .then(
           [this, asked, promise, is_unknown](const messages::vacated& answer) mutable {
             if (!answer.refusal.empty())

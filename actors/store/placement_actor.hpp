@@ -3,8 +3,9 @@
 //
 // The decision (store/placement.hpp) is a row of the store itself, in a table of its own: replicated, durable, watched
 // by all, and changed by compare-and-set alone. Of the store nodes that see each other the one with the lowest name
-// plans. Two that both think so do no harm: what is under way is part of the row, so one's change makes the other's
-// fail. It follows that nobody has to hold a lock, and that nothing waits for one when its holder is gone.
+// plans; if it is drained, the next one too. Two that both think so do no harm: what is under way is part of the row,
+// so one's change makes the other's fail. It follows that nobody has to hold a lock, and that nothing waits for one
+// when its holder is gone.
 //
 // Messages: drain_request, rebalance_request (messages.hpp), from any node's operator: any store node can.
 // Timer: one a second; while slots move, and this node plans, five.
@@ -77,6 +78,8 @@ private:
   std::shared_ptr<const store::placement> now_;
   /// What the register said at the last look.
   views seen_;
+  /// The next slot whose view is read again although it does not move.
+  std::size_t next_doubted_ = 0;
   /// Slots that have to move yet. Those that only get their former primary back are known to who plans.
   std::size_t left_ = 0;
   bool reading_ = false, planning_ = false, proposing_ = false, armed_ = false;

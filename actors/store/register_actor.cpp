@@ -32,6 +32,7 @@ caf::behavior register_actor::make_behavior() {
       [this, asker](messages::register_set& request) { set(request, asker()); },
       [this](const messages::register_changed& change) { on_change(change.slot, change.value); },
       [this](const messages::generation_loaded& loaded) { on_loaded(loaded); },
+      [this](const messages::disk_health& disk) { has_disk_fault_ = disk.is_faulty; },
       [this](messages::vacate_register& asked) { return on_vacate(asked); },
       [this](runtime::wire_request_atom, const std::string& from, const runtime::wire_message& message) {
         return on_roll_call(from, message.view());

@@ -14,8 +14,8 @@
 // A node whose store is not the one that most have keeps its replicas waiting.
 //
 // Its registers are made inside it, so that what they call back runs here.
-// Messages: register_read, register_set, register_changed, generation_loaded, vacate_register (messages.hpp); the frame
-// roll_call.
+// Messages: register_read, register_set, register_changed, generation_loaded, disk_health, vacate_register
+// (messages.hpp); the frame roll_call.
 
 #include "actors/store/messages.hpp"
 #include "runtime/observed.hpp"
@@ -129,6 +129,8 @@ private:
 
   /// What the disk has is known.
   bool is_loaded_ = false;
+  /// Then this node is absent from all rolls, also its own: it could enter no generation, and all slots would wait.
+  bool has_disk_fault_ = false;
   caf::actor_clock::time_point loaded_at_{};
   /// None: the disk is new, and no other node has said which.
   std::optional<store::register_generation> generation_;

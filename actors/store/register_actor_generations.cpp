@@ -162,7 +162,9 @@ caf::result<runtime::wire_message> register_actor::on_roll_call(const node_name&
     return runtime::make_error(runtime::transport_errc::malformed);
   if (!is_loaded_)
     return runtime::make_error(runtime::transport_errc::refused, "the node still reads its disk");
-  hear_of(from, call->generation);
+  hear_of(from, call->generation); // whatever its disk does: nobody calls again who has been given up
+  if (has_disk_fault_)
+    return runtime::make_error(runtime::transport_errc::refused, "its disk has failed, or stands still");
   return frame(frame_kind::roll_answer, answer_for(call->slots));
 }
 
@@ -217,7 +219,7 @@ void register_actor::call_roll() {
   };
   for (const auto& node : settings_.ring->nodes())
     if (node.name == transport_.node)
-      note(node.name, answer_for(roll->slots));
+      note(node.name, has_disk_fault_ ? std::nullopt : std::optional{answer_for(roll->slots)});
     else
       ask(node.name, roll->slots, [note, name = node.name](auto answer) { note(name, std::move(answer)); });
 }
@@ -384,7 +386,7 @@ messages::vacated register_actor::vacate(const messages::vacate_register& asked,
             fmt::format("{0} has the register, which moves only while all other store nodes are there; start {1}, "
                         "or take what is gone for good out of the cluster files",
                         asked.node, fmt::join(absent, ", "))};
-  if (is_given_up && settings_.copies < 2)
+  if (is_given_up && (settings_.copies < 2 || asked.has_only_copy))
     return {false, asked.node + " has the register and the only copies of its slots, and does not answer; start it"};
   const auto successor = std::ranges::find_if(nodes, [&](const auto& node) {
     return node.name != asked.node && std::ranges::count(asked.drained, node.name) == 0;

@@ -154,6 +154,17 @@ void store_client::execute(store::batch&& operations, std::chrono::milliseconds 
   wake_flush();
 }
 
+void store_client::take_call_along(const call* owner, std::vector<item>& full, lane::waiting_flight& next) {
+  const auto own =
+      std::find_if(full.rbegin(), full.rend(), [&](const item& each) { return each.owner != owner; }).base();
+  for (auto& each : std::span{own, full.end()}) {
+    next.bytes += payload_bytes(each.op);
+    next.has_writes |= is_write(each.op);
+    next.items->push_back(std::move(each));
+  }
+  full.erase(own, full.end());
+}
+
 void store_client::line_up(item&& one) {
   auto& to = lanes_[node_of(one.slot)];
   const auto bytes = payload_bytes(one.op);
@@ -163,9 +174,12 @@ void store_client::line_up(item&& one) {
                            [&](const auto& each) { return each.patience == patience && each.steers == steers; });
   if (last == to.queue.rend() || last->items->size() == store::limits::batch_operations ||
       last->bytes + bytes > store::limits::batch_bytes) {
-    to.queue.push_back({.items = std::make_shared<std::vector<item>>(), .steers = steers, .patience = patience});
+    lane::waiting_flight next{.items = std::make_shared<std::vector<item>>(), .steers = steers, .patience = patience};
+    next.items->reserve(to.usual);
+    if (last != to.queue.rend())
+      take_call_along(one.owner, *last->items, next);
+    to.queue.push_back(std::move(next));
     last = to.queue.rbegin();
-    last->items->reserve(to.usual);
   }
   last->bytes += bytes;
   last->has_writes |= is_write(one.op);
@@ -352,6 +366,7 @@ void store_client::land(std::size_t node, const flight& items, const runtime::wi
                              fault.why == store_error::unavailable && redirect(fault.slot, node, fault.primary)};
   const auto whole = items->size() - outcome.cut;
   find_overtaken(std::span{*items}.subspan(whole), std::span{outcome.results}.subspan(whole));
+  find_overtaken_puts(*items, outcome.results);
   for (std::size_t i = 0; i < items->size(); ++i) {
     auto& one = (*items)[i];
     auto& result = outcome.results[i];
@@ -430,7 +445,7 @@ void store_client::finish(item&& one, store::op_result result, std::size_t node)
       return fail(one, store_error::timeout);
     result.code = *outcome;
   }
-  if (result.code == store::op_code::no_such_lease && !one.regranted) {
+  if (result.code == store::op_code::no_such_lease && !one.regranted && !one.is_overtaken) {
     if (fresh(lease_of(one.op)))
       return regrant(std::move(one), node);
     if (one.owner->who.shares_leases)

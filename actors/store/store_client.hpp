@@ -107,7 +107,8 @@ private:
     std::uint8_t redirects = 0;
     /// Its lease was granted once more at a node that did not know it.
     bool regranted = false;
-    /// A later operation of its call has changed its row: to ask again would not be in their order.
+    /// A later operation of its call has changed its row, or missed its write: to ask again would not be in their
+    /// order.
     bool is_overtaken = false;
 
     /// Its caller's time was over while it was under way. It keeps its place, as its result will.
@@ -152,6 +153,10 @@ private:
   void execute(store::batch&& operations, std::chrono::milliseconds within, caller who, bool at_most_once = false);
   void answer(caller& who, store::batch_reply reply, std::vector<std::uint32_t> places = {});
   void answer_part(call& of);
+  /// With those operations of `owner` that end `full`: reads of a later request may overtake the writes of a former.
+  static void take_call_along(const call* owner, std::vector<item>& full, lane::waiting_flight& next);
+  /// Of puts that were refused for their lease.
+  static void find_overtaken_puts(std::span<item> items, std::span<const store::op_result> results);
   void line_up(item&& one);
   void flush();
   [[nodiscard]] bool may_send(std::size_t node) const;

@@ -6,7 +6,9 @@
 
 #include "actors/store/store_client.hpp"
 
+#include <algorithm>
 #include <set>
+#include <tuple>
 #include <utility>
 
 namespace glocal::actors {
@@ -255,6 +257,21 @@ void store_client::settle(lease_round& round) {
   round.is_settled = true;
   round.ended |= round.is_late(); // it may have ended while the request was on its way
   std::exchange(round.done, {})(round);
+}
+
+void store_client::find_overtaken_puts(std::span<item> items, std::span<const store::op_result> results) {
+  constexpr auto refused = store::op_code::no_such_lease;
+  if (std::ranges::count(results, refused, &store::op_result::code) == 0)
+    return;
+  std::set<std::tuple<const call*, store::table, std::string_view>> done;
+  for (auto i = items.size(); i-- > 0;) {
+    auto& one = items[i];
+    const decltype(done)::key_type row{one.owner, table_of(one.op), key_of(one.op)};
+    if (results[i].code == refused)
+      one.is_overtaken = done.contains(row);
+    else
+      done.insert(row);
+  }
 }
 
 } // namespace glocal::actors

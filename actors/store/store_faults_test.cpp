@@ -391,6 +391,9 @@ TEST_CASE_METHOD(faulty_cluster,
   CHECK(during);
   hosts.at("s2").disks.set_broken(false);
   CHECK(op(store::put_op{table::flows, key, "after"})->ok()); // by the others
+  client = add_client(edge);                                  // which asks s2 first
+  user = add_user("newcomer");
+  CHECK(value(table::flows, key) == "after");
   bool said = false;
   for (const auto& disk : states("store node", "disk"))
     said |= disk.starts_with("failed: the disk is broken");

@@ -120,6 +120,8 @@ void store_node::tick_shards() {
   release_streams();
   look_at_disk();
   look_at_shards();
+  if (const bool is_faulty = !disk_fault().empty(); std::exchange(told_disk_fault_, is_faulty) != is_faulty)
+    send(register_, messages::disk_health{is_faulty});
   look_for_slow_disks();
   delayed_send(this, settings_.tick, replicas_tick_atom_v);
 }

@@ -277,6 +277,8 @@ private:
   std::chrono::seconds stall_{};
   /// The longest stall_of() a shard at the last tick.
   std::chrono::seconds shard_stall_{};
+  /// As the register knows it.
+  bool told_disk_fault_ = false;
   slow_disks slow_disks_{transport_.node, settings_.slow_sync};
   /// What slots here know of them.
   std::vector<store::node_name> told_slow_;

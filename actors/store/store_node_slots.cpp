@@ -154,10 +154,7 @@ caf::response_promise store_node::on_views(const messages::views_request& asked)
   return promise;
 }
 
-/// A node that could not enter a generation is absent: all slots would wait for it.
 store_node::answer store_node::on_roll_call(const std::string& from, const runtime::wire_message& message) {
-  if (const auto disk = disk_fault(); !disk.empty())
-    return runtime::make_error(runtime::transport_errc::refused, "its disk: " + disk);
   auto promise = make_response_promise();
   promise.delegate(register_, runtime::wire_request_atom_v, from, message);
   return promise;

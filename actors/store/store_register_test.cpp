@@ -459,3 +459,63 @@ TEST_CASE("whatever befalls the register, the store comes back and has lost noth
   INFO("replay: GLOCAL_SEED=" << seed << " actors_store_test \"whatever befalls the register*\"");
   register_story{static_cast<unsigned>(seed)}.play(3);
 }
+
+TEST_CASE("the node with the register is drained while its disk is broken, whoever is asked") {
+  const std::string asked = GENERATE("s1", "s2");
+  CAPTURE(asked);
+  registered_cluster cluster{{4, 3}};
+  cluster.hosts.at("s1").disks.set_broken(true);
+  for (int i = 0; i < 60; ++i)
+    cluster.load.write();
+  cluster.sim.advance(5s);
+  REQUIRE(cluster.steer(asked, store_messages::drain_request{"s1"}).why.empty());
+  cluster.sim.advance(60s);
+  CHECK(cluster.states("store placement", "to_move") == std::vector<std::string>(4, "0"));
+  CHECK(cluster.states("store placement", "moving") == std::vector<std::string>(4, ""));
+  cluster.load.check();
+}
+
+TEST_CASE("a node that was given up while its disk stood still takes part again, though no connection broke") {
+  registered_cluster cluster{{3, 3}};
+  auto& log = cluster.hosts.at("s1").meters->log;
+  const auto stand_still = [&](std::chrono::milliseconds time) {
+    for (; time > 0ms; time -= 1ms) {
+      log.begin({});
+      cluster.sim.advance(1ms);
+    }
+  };
+  stand_still(2s);
+  REQUIRE(cluster.steer("s2", store_messages::drain_request{"s1", false, true}).why.empty());
+  stand_still(5s);
+  log.end_other();
+  cluster.sim.advance(5s);
+  CHECK(cluster.agreed("generation") == "1");
+  cluster.check_settles();
+}
+
+TEST_CASE("a dead node is drained though the one that plans has not heard of its slots' new primaries") {
+  registered_cluster cluster{{6, 3}};
+  REQUIRE(cluster.take_register_from(1));
+  cluster.check_settles();
+  cluster.cut_off(1);
+  cluster.switch_off(3);
+  cluster.sim.advance(10s);
+  cluster.cut_off(1, false);
+  cluster.sim.advance(10s);
+  REQUIRE(cluster.drain(3));
+  cluster.check_settles();
+}
+
+TEST_CASE("a node is not given up before the further copies of its slots are made") {
+  registered_cluster cluster{{1, 1}};
+  cluster.roll_out({3, 3}, 0ms);
+  for (auto waited = 0ms; std::ranges::count(cluster.states("store placement", "moving"), "") > 0; waited += 10ms) {
+    REQUIRE(waited < 30s);
+    cluster.sim.advance(10ms);
+  }
+  cluster.switch_off(1);
+  cluster.sim.advance(5s);
+  CHECK_THAT(cluster.ask_to({"s1", false, true}).why, Contains("the only copies"));
+  cluster.switch_on(1);
+  cluster.check_settles();
+}

@@ -209,3 +209,49 @@ TEST_CASE_METHOD(faulty_cluster,
   CHECK((**first).error() == store_error::timeout);
   CHECK(value(table::status, key) == "new");
 }
+
+TEST_CASE_METHOD(cluster_with_api, "a write whose answer finds no room on its link is not sent again") {
+  const auto large = key_at("s2", table::user), key = key_at("s2", table::user, 1);
+  REQUIRE(op(store::put_op{table::user, large, std::string(store::limits::value_bytes, 'x')})->ok());
+  delay_answers("s2", 300ms);
+  const auto read = runtime::make_message(static_cast<std::uint16_t>(store::frame_kind::batch_request),
+                                          store::encode(store::batch{store::get_op{table::user, large}}));
+  for (int i = 0; i < 40; ++i)
+    (void)sim.ask(edge, {"s2", std::string{store_node_name}}, read);
+  sim.advance(20ms);
+  const auto won = start_once(store::put_if_absent_op{table::user, key, "mine"});
+  sim.advance(5s);
+  REQUIRE_FALSE(won->value());
+  CHECK(won->value().error() == store_error::timeout);
+  CHECK(value(table::user, key) == "mine");
+}
+
+TEST_CASE_METHOD(cluster_with_api, "a batch reads its own write when another caller has half filled the request") {
+  const auto slot = [&](const std::string& of) { return store::slot_of(table::user, of, ring->slot_count()); };
+  const auto key = key_at("s2", table::user);
+  auto other = key;
+  for (int i = 1; slot(other) == slot(key); ++i)
+    other = key_at("s2", table::user, i);
+  REQUIRE(op(store::put_op{table::user, key, "old"})->ok());
+  REQUIRE(value(table::user, key) == "old");
+  const store::put_op large{table::user, other, std::string(store::limits::value_bytes, 'x')};
+  const auto replies =
+      start_together({{{large}, 5s, true},
+                      {{store::put_op{table::user, key, "new"}, large, store::get_op{table::user, key}}, 5s, true}});
+  sim.advance(1s);
+  CHECK(replies[1]->value().value().back().found.value().value == "new");
+}
+
+TEST_CASE_METHOD(cluster_with_api, "a put whose lease a node has forgotten does not undo the rest of its batch") {
+  REQUIRE_FALSE(lease(store::lease_action::grant, 7, 120s));
+  for (const auto* node : {"s1", "s2", "s3"}) {
+    kill(node);
+    start(node);
+    await_whole();
+  }
+  const auto replies =
+      start_together({{{store::put_op{table::user, "k", "v", 7}, store::erase_op{table::user, "k"}}, 5s, true}});
+  sim.advance(5s);
+  REQUIRE(replies[0]->value());
+  CHECK(value(table::user, "k").empty());
+}
