@@ -133,3 +133,14 @@ TEST_CASE("a former answer that is written last is written over, but not another
   w.pass(2s);
   CHECK(w.rloc_of(found) == (is_own ? "10.0.4.2" : "10.0.3.2"));
 }
+
+TEST_CASE("what another system says neither replaces nor removes a row of our own") {
+  world_with_xtr w;
+  w.put(store::table::mappings, world_with_xtr::key_of(found),
+        model::encode(model::eid_mapping{0, prefix(found), "e2", ip("172.30.1.2")}));
+  w.pass(61s);
+  CHECK(w.rloc_of(found) == "172.30.1.2");
+  w.end_delegation();
+  w.pass(10s);
+  CHECK(w.rloc_of(found) == "172.30.1.2");
+}

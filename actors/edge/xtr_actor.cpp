@@ -50,6 +50,10 @@ model::eid_mapping mapping_of(const lisp::map_cache_effects::news& news) {
   return out;
 }
 
+bool is_found_elsewhere(const std::optional<model::eid_mapping>& mapping) {
+  return mapping && mapping->registration && mapping->registration->site == model::found_elsewhere;
+}
+
 } // namespace
 
 xtr_actor::xtr_actor(caf::actor_config& config, xtr_settings settings, caf::actor store_client,
@@ -118,8 +122,7 @@ void xtr_actor::follow(const store::watch_event& event) {
     delegations_.erase(known);
     step([&](auto& out) { cache_.delegate(eids, std::nullopt, out); });
   }
-  if (!mapping || event.entry.lease != settings_.lease || !mapping->registration ||
-      mapping->registration->site != model::found_elsewhere) {
+  if (event.entry.lease != settings_.lease || !is_found_elsewhere(mapping)) {
     rows_.erase(event.entry.key);
     return;
   }
@@ -160,18 +163,37 @@ void xtr_actor::take(const lisp::map_cache_effects::news& news) {
     known_.insert_or_assign(key, model::encode(mapping_of(news)));
     publish(key);
   } else if (known_.erase(key) > 0 || rows_.contains(key)) { // also where another edge has written it since
-    store_.erase(store::table::mappings, key, [](const auto&) {});
+    publish(key);
   }
 }
 
 void xtr_actor::publish(const std::string& key) {
   ++writing_;
-  store_.put(store::table::mappings, key, known_.at(key), settings_.lease,
-             [this, key](const expected<store::op_result, store::store_error>& done) {
-               --writing_;
-               if (!done || !done->ok())
-                 unpublished_.insert(key);
-             });
+  store_.get(store::table::mappings, key, [this, key](const expected<store::op_result, store::store_error>& got) {
+    --writing_;
+    if (!got)
+      unpublished_.insert(key);
+    else
+      replace(key, got->found);
+  });
+}
+
+void xtr_actor::replace(const std::string& key, const std::optional<store::entry>& row) {
+  const auto known = known_.find(key);
+  if (row ? !is_found_elsewhere(model::decode<model::eid_mapping>(row->value)) : known == known_.end())
+    return;
+  const auto version = row ? row->version : 0;
+  store::operation change = store::erase_op{store::table::mappings, key, version};
+  if (known != known_.end())
+    change = store::compare_and_set_op{store::table::mappings, key, known->second, version, settings_.lease};
+  ++writing_;
+  store_.execute({std::move(change)}, [this, key](const store::batch_reply& done) {
+    --writing_;
+    if (done && done->front().code == store::op_code::conflict) // what was read may have been the cache's
+      replace(key, done->front().found);
+    else if (!done || !done->front().ok())
+      unpublished_.insert(key);
+  });
 }
 
 /// What another edge has written over is left alone: two that have heard differently would take turns.

@@ -54,7 +54,10 @@ private:
   void step(Step what);
   void send_datagrams(const lisp::datagram_batch& datagrams);
   void take(const lisp::map_cache_effects::news& news);
+  /// Makes the row say what is known, or erases it, unless it is of an edge, a site or an operator.
   void publish(const std::string& key);
+  /// @param row what the store had last.
+  void replace(const std::string& key, const std::optional<store::entry>& row);
   void mend_rows();
 
   const xtr_settings settings_;

@@ -263,6 +263,8 @@ map_cache::entries::value_type* map_cache::learn(const instance_prefix& about,
     if (record.ttl_minutes == 0) { // withdrawn: who sends there asks again
       if (eid == about && !question.record)
         return nullptr;
+      if (answer != nullptr && answer->first == eid) // an earlier record of this message
+        answer = nullptr;
       forget(eid, out);
       if (eid == about)
         return nullptr;

@@ -220,4 +220,19 @@ TEST_CASE("what another system says is believed only as far as it was delegated,
   }
 }
 
+TEST_CASE("an answer that withdraws what it has just said leaves nothing") {
+  lab it;
+  map_cache_effects asked, out;
+  it.cache.find({0, prefix("203.0.113.7/32")}, it.other.now, asked);
+  const auto outer = std::get<encapsulated_message>(decode(asked.datagrams[0].payload).value());
+  map_reply reply;
+  reply.nonce = std::get<map_request>(decode(outer.message).value()).nonce;
+  reply.records.assign(2, record_of("203.0.113.0/25", {locator_at("10.0.66.6")}));
+  reply.records[1].ttl_minutes = 0;
+  const auto payload = encode(reply).value();
+  it.cache.receive({{ip(there)}, ip(here), payload}, it.other.now, out);
+  CHECK(out.datagrams.empty());
+  CHECK(it.cache.size() == 0);
+}
+
 } // namespace glocal::lisp

@@ -436,4 +436,20 @@ TEST_CASE("messages that answer nothing of ours are counted") {
   CHECK(w.refused(refusal::unsolicited) == 4);
 }
 
+TEST_CASE("of registrations that together have more addresses than a message may, the first is answered") {
+  world w;
+  for (const auto* from : {"10.0.3.2", "10.0.4.2"}) {
+    afi_list many;
+    many.items.resize(2100);
+    many.items.front() = ip(from);
+    auto large = locator_at(from);
+    large.rloc = many;
+    auto message = register_of({record_of("203.0.113.0/24", {locator_at(from), large})});
+    message.merge = true;
+    (void)w.registered(message, from);
+  }
+  CHECK(w.server().database().size() == 2);
+  CHECK(answered(w.receive(encapsulated(request_for("203.0.113.9/32", "10.0.9.2")))) == "203.0.113.0/24 10.0.3.2");
+}
+
 } // namespace glocal::lisp

@@ -128,9 +128,9 @@ void mapped_eid::merge() {
     std::vector<mapping_record> all;
     for (const auto& one : from)
       all.push_back(one.said());
-    merged_ = wire_of(merge_records(all));
-    if (merged_.empty())
-      merged_ = from.front().record;
+    // Together they may have more bytes, or more addresses, than a message may.
+    const auto packed = pack_record(merge_records(all));
+    merged_ = unpack_record(packed) ? packed.substr(reply_head_bytes) : from.front().record;
   }
   const auto whole = record();
   is_plain_ = !whole.locators.empty() && std::ranges::all_of(whole.locators, [](const locator& one) {
