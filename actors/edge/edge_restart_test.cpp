@@ -261,3 +261,14 @@ TEST_CASE("the switch is asked again for flows that it told of before their path
   w.put(store::table::paths, model::keys::path(0x500), model::encode(model::service_path{0x500, "web", {"fw-1"}}));
   CHECK(w.fast_path.all<dataplane::list_flows>().size() == 1);
 }
+
+TEST_CASE("the row goes of a flow that ends between two switch agents") {
+  world w;
+  w.publish_service();
+  const auto tuple = w.raise(connection).tuple;
+  w.fast_path.events.emplace_back(
+      dataplane::flow_removed{.forward = tuple, .cookie = cookie_of_web, .path = w.published(connection).value().path});
+  caf::anon_send_exit(w.e1.directory->find(edge_names::switch_agent("e1")), caf::exit_reason::kill);
+  w.pass(30s);
+  CHECK_FALSE(w.published(connection));
+}

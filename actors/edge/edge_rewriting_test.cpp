@@ -148,6 +148,7 @@ TEST_CASE("a path is its tenant's from the first flow on, which is there before 
   })));
   dataplane::packet_in packet;
   packet.tenant = 7;
+  packet.rule_cookie = cookie_of(w.web);
   packet.tuple = *parse_five_tuple(connection);
   caf::anon_send(w.e1.directory->find(edge_names::service_module("e1", "web")), packet_in_batch{{packet}});
   w.pass(100ms);

@@ -210,6 +210,11 @@ void service_module::decide(const packet_in_batch& batch) {
       answers.installs.push_back(installation(known->of, known->path, true, packet.hold));
       continue;
     }
+    // It is meant for the module before or after this one: that of a removed service has no chain at all.
+    if (packet.rule_cookie != settings_.cookie) {
+      answers.refusals.push_back({packet.hold, dataplane::refuse::verdict::drop, drop_reason::decision_refused});
+      continue;
+    }
     chain_chooser::explanation why;
     auto chain = chooser_.choose(packet.tenant, packet.tuple, now, packet.trace != 0 ? &why : nullptr,
                                  batch.egresses.empty() ? nowhere : batch.egresses[i]);
@@ -336,6 +341,11 @@ void service_module::path_failed(const std::vector<std::string>& chain) {
 
 /// The store does not say what becomes of the flow.
 void service_module::go_on_without_store(const proposed_flow& flow, program_flows& answers) {
+  if (const auto* known = flows_.find(connection_of(flow.packet), flow.hash)) { // it was asked about twice
+    chooser_.forget(flow.chain);
+    answers.installs.push_back(installation(known->of, known->path, true, flow.packet.hold));
+    return;
+  }
   if (decides_alone() && decide_provisionally(flow, answers))
     return;
   ++tally_.store_failures;

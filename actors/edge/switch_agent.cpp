@@ -87,8 +87,10 @@ caf::behavior switch_agent::make_behavior() {
     if (const auto actor = directory_->find(name))
       send(actor, agent_started{});
   for (const auto& [name, actor] : directory_->entries())
-    if (name.starts_with(edge_names::service_module(settings_.node, "")))
+    if (name.starts_with(edge_names::service_module(settings_.node, ""))) {
       send(actor, agent_started{});
+      early_ends_.emplace();
+    }
   drain();
   if (settings_.traces->last_session().is_running) // begun by a former agent
     await_trace_tick();
@@ -126,7 +128,11 @@ caf::behavior switch_agent::make_behavior() {
       [this](const foretell_packet& question) { return foretell(question); },
       [this](const eid_absent& eids) { give_up(eids); },
       [this](const use_detours& detours) { submit(set_detours{detours.ways}); },
-      [this](const bind_services& bindings) { bind(bindings); },
+      [this](const bind_services& bindings) {
+        bind(bindings);
+        if (const auto ends = std::exchange(early_ends_, {}))
+          handle(*ends);
+      },
       [this](const open_instance& instance) { return open(instance); },
       [this](const close_instance& instance) { close(instance); },
       [this](const send_check& order) {
@@ -193,6 +199,12 @@ void switch_agent::handle(std::span<const event> events) {
   };
   for (const auto& event : events) {
     if (const auto* removed = std::get_if<flow_removed>(&event)) {
+      if (early_ends_) {
+        early_ends_->push_back(event);
+        continue;
+      }
+      if (!put_off_.empty())
+        call_off_move(*removed);
       // A service has another cookie once it was removed, and a flow that was looked up has none.
       const auto* present = binding_on(removed->path);
       const auto cookie = present != nullptr ? present->cookie : removed->cookie;

@@ -147,6 +147,7 @@ private:
   void advance(model::path_id id);
   void fetch_path(model::path_id id);
   void fetch_instances(model::path_id id, const std::vector<std::string>& names);
+  void call_off_move(const dataplane::flow_removed& ended);
   void give_up(model::path_id id, dataplane::drop_reason reason);
   [[nodiscard]] bool program(const model::service_path& path);
 
@@ -243,6 +244,11 @@ private:
   std::deque<store::operation> corrections_;
   bool is_correcting_ = false;
   std::vector<service_binding> bindings_;
+  /// Where modules have outlived a former agent: ends of flows wait here for the first bindings, which say whose they
+  /// are.
+  std::optional<std::vector<dataplane::event>> early_ends_;
+  /// Keys of flows whose moves may be among `awaited_` until the store is back.
+  std::set<std::string> put_off_;
   /// Into them: both are asked for each flow that ends.
   std::map<std::uint64_t, const service_binding*> by_cookie_;
   std::map<std::string_view, const service_binding*> by_name_;

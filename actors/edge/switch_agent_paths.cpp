@@ -37,9 +37,12 @@ void switch_agent::install(const install_flow& order) {
     note_answer(order);
     return submit(order);
   }
+  const auto is_same_flow = [&](const auto& other) {
+    return other.forward == order.forward && other.tenant == order.tenant;
+  };
   if (wait->installs.size() < max_waiting_per_path)
     wait->installs.push_back(order);
-  else
+  else if (std::ranges::none_of(wait->installs, is_same_flow))
     tell_not_begun(order);
   advance(order.path);
 }
@@ -140,9 +143,25 @@ void switch_agent::give_up(model::path_id id, drop_reason reason) {
     else
       awaited_[id].misses = {packet}; // it has flows on it and won't ask again: when the watches tell of it
   for (const auto& order : wait.mapped().installs) {
+    if (order.hold == no_hold && reason == drop_reason::store_unavailable) { // nobody would move that flow again
+      awaited_[id].installs.push_back(order);
+      put_off_.insert(model::keys::flow(order.tenant, order.forward));
+      continue;
+    }
     refuse_hold(order.hold);
     tell_not_begun(order);
   }
+}
+
+/// It would begin the flow again, or move the next one of its tuple.
+void switch_agent::call_off_move(const flow_removed& ended) {
+  if (put_off_.erase(model::keys::flow(ended.tenant, ended.forward)) == 0)
+    return;
+  for (auto& [id, wait] : awaited_)
+    std::erase_if(wait.installs, [&](const install_flow& order) {
+      return order.hold == no_hold && order.tenant == ended.tenant &&
+             (order.forward == ended.forward || order.forward == ended.forward.reversed());
+    });
 }
 
 /// No flow of its own or of others is on it here. False when it is counted with others, and nobody knows.
