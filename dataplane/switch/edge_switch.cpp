@@ -10,6 +10,11 @@ bool may_roam_to(const port_config& port, const ip_address& host) noexcept {
   return std::ranges::any_of(port.roaming, [&](const auto& from) { return from.contains(host); });
 }
 
+/// As lcore_spread has it, which walks no extension headers.
+bool is_for_all_lcores(const parsed_packet& parsed) noexcept {
+  return is_neighbour_message(parsed) && (!parsed.is_ip() || parsed.l4_offset == parsed.l3_offset + ipv6_header_bytes);
+}
+
 std::uint64_t draw_nonce() {
   std::random_device entropy;
   return std::uint64_t{entropy()} << 32 | entropy();
@@ -108,9 +113,9 @@ bool edge_switch::admit(const packet& frame, arrival& in) noexcept {
     return false;
   }
   const auto stray = take_vlan_of(*port, in.parsed);
-  if (!config_.answers_neighbours && is_neighbour_message(in.parsed)) [[unlikely]] {
+  if (!config_.answers_neighbours && is_for_all_lcores(in.parsed)) [[unlikely]] {
     // Another lcore has it too, and answers, traces or counts it.
-    if (!stray && !in.parsed.is_fragment && !refused_station(*port, frame))
+    if (!stray && !refused_station(*port, frame))
       if (const auto message = decode_neighbour(frame.view(), in.parsed))
         (void)learn_from(*port, *message);
     out_->release(frame);
