@@ -104,7 +104,7 @@ neighbour_table::holds::outcome neighbour_table::hold(std::uint32_t neighbour, c
   auto& target = table_[neighbour];
   // The rest is for first packets, without which nobody is asked for: a few streams to hosts that are gone would take
   // it.
-  if (target.hold != none && 2 * held_by_port_[target.port] > holds_.free_items())
+  if (target.hold != none && std::size_t{2} * held_by_port_[target.port] > holds_.free_items())
     return holds::outcome::hold_full;
   if (target.hold == none && (target.hold = holds_.open(neighbour, now_ns, max_held_)) == none)
     return holds::outcome::buffer_full;
