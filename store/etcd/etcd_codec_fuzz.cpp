@@ -42,6 +42,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     if (auto begun = result; etcd::take_fragment(begun) && begun.size() >= result.size())
       std::abort();
     (void)etcd::decode_keepalive(result, 7);
+    (void)etcd::decode_history(text, {true, "k", "v", 7});
     (void)etcd::fault_of(text);
   }
   return 0;

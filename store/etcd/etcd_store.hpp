@@ -17,6 +17,7 @@
 // Threading: store's; HTTP and decoding are on the client's thread. REQUIRES of the owner: tick() about once a second.
 
 #include "store/etcd/etcd_client.hpp"
+#include "store/etcd/row_codec.hpp"
 #include "store/store.hpp"
 
 #include <chrono>
@@ -139,8 +140,7 @@ private:
   void reopen_stream();
   void hear(watch_id id, std::vector<watch_event> events);
   void hear_created(watch_id id, revision at);
-  /// @param is_first of a connection.
-  void hear_heartbeat(revision at, bool is_first);
+  void hear_heartbeat(const etcd::heard_changes& heard);
   void hear_progress(watch_id id, revision at);
   void hear_canceled(watch_id id);
   void become_live(open_watch& watch);
@@ -148,6 +148,9 @@ private:
   bool leave_silent_stream();
   void deliver(const open_watch& watch, std::vector<watch_event> events);
 
+  void note_history(const etcd::heard_changes& heartbeats);
+  /// Asks for the first of the unconfirmed heartbeats.
+  void confirm_history();
   /// Asks which store etcd has, if that is in doubt.
   void identify();
   /// @param row what names the store; null: there is none.
@@ -175,6 +178,9 @@ private:
     std::optional<std::uint64_t> store{};
     /// Of all revisions that the stream has told of.
     revision newest = 0;
+    /// The last heartbeat of this connection, and those of earlier ones until etcd has shown that it has them.
+    std::optional<etcd::heard_changes::change> heartbeat{};
+    std::vector<etcd::heard_changes::change> unconfirmed{};
     bool is_doubted = true, is_asked = false, is_set_back = false;
   } identity_;
 };

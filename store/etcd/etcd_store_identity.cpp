@@ -3,6 +3,9 @@
 //
 // The row `placement` names the store, as it does where we keep the slots. A snapshot has the old name: the first who
 // finds etcd behind a revision that it has heard of draws another, and so tells those for whom etcd has caught up.
+// That takes a restored etcd as little as 0.2 s, so there may be no such first. Therefore each new connection also asks
+// for the last heartbeat of the one before, as of its revision: another history has another there (as Raft's log
+// matching, with a nonce for the term).
 
 #include "base/random.hpp"
 #include "store/etcd/etcd_store_parts.hpp"
@@ -10,6 +13,9 @@
 
 namespace glocal::store {
 namespace {
+
+/// More come together only while etcd serves watches and no reads.
+constexpr std::size_t most_unconfirmed = 16;
 
 /// Nothing where there is no row, or one that can't be read.
 std::optional<std::uint64_t> store_named_by(const entry* row) {
@@ -28,9 +34,47 @@ std::string row_of_a_new_store() {
 
 } // namespace
 
+void etcd_store::note_history(const etcd::heard_changes& heartbeats) {
+  identity_.newest = std::max(identity_.newest, heartbeats.at);
+  if (heartbeats.created) { // etcd may have been started again
+    identity_.is_doubted = true;
+    auto last = std::exchange(identity_.heartbeat, {});
+    if (last && identity_.store && identity_.unconfirmed.size() < most_unconfirmed)
+      identity_.unconfirmed.push_back(std::move(*last));
+  }
+  if (!heartbeats.changes.empty() && heartbeats.changes.back().is_put)
+    identity_.heartbeat = heartbeats.changes.back();
+}
+
+void etcd_store::confirm_history() {
+  identity_.is_asked = true;
+  const auto& first = identity_.unconfirmed.front();
+  const auto take = [this, self = shared_, first](const etcd_client::reply& got) {
+    const auto found = etcd::decode_history(got.body, first);
+    if (got.status == 200 && (!found || !self->is_ours(found->cluster)))
+      return false;
+    // 400: the revision is compacted, and watches resync; or it is yet to come, which identify() has seen.
+    const bool is_answered = got.status == 200 || got.status == 400;
+    shared::run(self, [this, is_answered, is_missing = found && !found->value] {
+      identity_.is_asked = false;
+      if (!is_answered)
+        return;
+      identity_.unconfirmed.erase(identity_.unconfirmed.begin());
+      identity_.is_set_back |= is_missing;
+      identity_.is_doubted |= is_missing;
+      identify();
+    });
+    return true;
+  };
+  shared_->client->ask("/v3/kv/range", etcd::history_request(first), settings_.deadline, false, take);
+}
+
 void etcd_store::identify() {
-  if (!settings_.on_new_store || identity_.is_asked || !std::exchange(identity_.is_doubted, false))
+  if (!settings_.on_new_store || identity_.is_asked)
     return;
+  // The revision first: a heartbeat's that is yet to come tells nothing, and may have come a moment later.
+  if (!std::exchange(identity_.is_doubted, false))
+    return identity_.unconfirmed.empty() ? void() : confirm_history();
   identity_.is_asked = true;
   ask_range(
       shared_->client, shared_->space, {table::placement, std::string{placement_key}, {}, 1, 0}, settings_.deadline,
@@ -56,7 +100,7 @@ void etcd_store::compare_identity(const entry* row) {
   }
   if (named && !identity_.is_set_back) {
     identity_.store = named;
-    return;
+    return identify();
   }
   identity_.is_asked = true;
   compare_and_set(table::placement, std::string{placement_key}, row_of_a_new_store(), row != nullptr ? row->version : 0,

@@ -1,5 +1,6 @@
 // The watches of an etcd_store: a snapshot of each, and one stream for all of them from there on.
 
+#include "base/random.hpp"
 #include "store/etcd/etcd_store_parts.hpp"
 
 #include <algorithm>
@@ -200,7 +201,7 @@ void etcd_store::join(open_watch& watch) {
       return false;
     auto& what = heard->value;
     if (what.id == etcd::heartbeat_watch) {
-      shared::run(self, [this, at = what.at, is_first = what.created] { hear_heartbeat(at, is_first); });
+      shared::run(self, [this, what] { hear_heartbeat(what); });
       const std::lock_guard lock{self->mutex};
       return !what.canceled && (self->awaited.empty() || ++self->heartbeats < heartbeats_to_begin);
     }
@@ -299,11 +300,11 @@ void etcd_store::hear_created(watch_id id, revision now_at) {
   watch.await(now_at, ticks_);
 }
 
-void etcd_store::hear_heartbeat(revision at, bool is_first) {
-  identity_.newest = std::max(identity_.newest, at);
-  identity_.is_doubted |= is_first; // etcd may have been started again
+void etcd_store::hear_heartbeat(const etcd::heard_changes& heard) {
+  const auto at = heard.at;
+  note_history(heard);
   identify();
-  is_reopened_ &= is_first;
+  is_reopened_ &= heard.created;
   if (!is_reopened_)
     heard_ = now_;
   has_spoken_ = true;
@@ -389,7 +390,8 @@ void etcd_store::tick(timestamp now) {
   if (heard_ == timestamp{})
     heard_ = now;
   if (!settings_.heartbeat_as.empty())
-    shared_->client->ask("/v3/kv/put", etcd::put_heartbeat_request(shared_->space, settings_.heartbeat_as),
+    shared_->client->ask("/v3/kv/put",
+                         etcd::put_heartbeat_request(shared_->space, settings_.heartbeat_as, random_bits()),
                          std::chrono::milliseconds{1000}, true, [this, self = shared_](const etcd_client::reply& got) {
                            shared::run(self, [this, answers = got.status == 200] { answers_ = answers; });
                            return true;

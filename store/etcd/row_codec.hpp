@@ -89,7 +89,13 @@ struct heard_changes {
 [[nodiscard]] std::optional<watch_event> event_of(heard_changes::change&& change, const row_space& space,
                                                   const watched_rows& watched);
 
-[[nodiscard]] std::string put_heartbeat_request(const row_space& space, std::string_view node);
+/// @param nonce tells it from one that gets the same revision in an etcd that was set back.
+[[nodiscard]] std::string put_heartbeat_request(const row_space& space, std::string_view node, std::uint64_t nonce);
+/// A range that asks for the key of a put as it was at that put's revision.
+[[nodiscard]] std::string history_request(const heard_changes::change& put);
+/// Whether that found the put.
+[[nodiscard]] std::optional<answer<bool>> decode_history(std::string_view body, const heard_changes::change& put);
+
 [[nodiscard]] std::string grant_request(std::int64_t lease, std::chrono::seconds ttl);
 /// To keep it alive, to revoke it.
 [[nodiscard]] std::string lease_request(std::int64_t lease);

@@ -175,3 +175,16 @@ TEST_CASE("a lease that is gone has no time left") {
   CHECK(left(R"(,"TTL":"-1")")->value == 0);
   CHECK_FALSE(decode_keepalive(R"({"result":{)" + answer_header + R"(,"ID":"78"}})", -77));
 }
+
+TEST_CASE("a history has a put only with its revision and its value") {
+  const auto has = [](const std::string& rows, const std::string& value) {
+    return decode_history("{" + answer_header + rows + "}", {true, "k", value, 7});
+  };
+  const auto written_at = [](const std::string& at) { return R"(,"kvs":[)" + row(table::user, "k", at) + "]"; };
+  CHECK(has(written_at("7"), "v").value().value);
+  CHECK(has(R"(,"kvs":[{"mod_revision":"7"}])", "").value().value);
+  CHECK_FALSE(has(written_at("7"), "w").value().value);
+  CHECK_FALSE(has(written_at("6"), "v").value().value);
+  CHECK_FALSE(has("", "v").value().value);
+  CHECK_FALSE(has(R"(,"kvs":3)", "v"));
+}

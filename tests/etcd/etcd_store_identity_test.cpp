@@ -8,8 +8,8 @@ namespace glocal::store {
 namespace {
 
 struct etcd_user {
-  explicit etcd_user(const test::etcd_cluster& etcd)
-      : fixture{etcd.endpoints(), "lab", 30s, false, [this] { ++new_stores; }} {}
+  explicit etcd_user(const test::etcd_cluster& etcd, bool writes_heartbeats = false)
+      : fixture{etcd.endpoints(), "lab", 30s, writes_heartbeats, [this] { ++new_stores; }} {}
 
   /// Until it knows the store's name, and has heard of all that is written.
   void settle() {
@@ -20,7 +20,13 @@ struct etcd_user {
   [[nodiscard]] std::string name() { return fixture.value(table::placement, std::string{placement_key}); }
   void write(int rows) {
     for (int i = 0; i < rows; ++i)
-      REQUIRE(fixture.op(put_op{table::user, "row", "value"}));
+      REQUIRE(fixture.op(put_op{table::user, "row", std::to_string(i)}));
+  }
+  /// A watch that begins in the past of a quiet key is live only by a heartbeat, some ticks later.
+  void hear_heartbeats() {
+    const auto id = fixture.etcd().watch(table::user, "quiet", 1, [](const auto&) {});
+    fixture.run_until_idle();
+    fixture.etcd().unwatch(id);
   }
   void await_new_store() {
     fixture.run_until([&] { return new_stores > 0; });
@@ -32,7 +38,7 @@ struct etcd_user {
 
 TEST_CASE("an etcd that has lost its data is a new store, and one that has only started again is not") {
   test::etcd_cluster etcd{1};
-  etcd_user user{etcd};
+  etcd_user user{etcd, GENERATE(false, true)};
   user.settle();
   const auto name = user.name();
   etcd.kill(0);
@@ -59,6 +65,24 @@ TEST_CASE("an etcd that was set back is a new store, also for who comes when it 
   early.await_new_store();
   early.write(100); // `late` runs only when it is told to
   late.await_new_store();
+}
+
+TEST_CASE("an etcd that was set back is a new store though it has caught up before anybody looks") {
+  test::etcd_cluster etcd{1};
+  etcd_user user{etcd, true};
+  user.settle();
+  user.hear_heartbeats();
+  etcd.save();
+  user.settle();
+  user.hear_heartbeats();
+  const auto reached = user.fixture.op(put_op{table::user, "last", ""}).value().found.value().version;
+  REQUIRE(user.new_stores == 0);
+
+  etcd.restore();
+  etcd_store_fixture stranger{etcd.endpoints()};
+  for (revision each = 0; each < reached; ++each)
+    REQUIRE(stranger.op(put_op{table::user, "row", std::to_string(each)}));
+  user.await_new_store();
 }
 
 } // namespace
