@@ -276,7 +276,7 @@ private:
     });
     with(v, "source", [&](auto& e) { prefix(e, rule.source.emplace()); });
     with(v, "destination", [&](auto& e) { prefix(e, rule.destination.emplace()); });
-    with(v, "vlan", [&](auto& e) { number(e, "vlan", 0, 4095, rule.vlan.emplace()); });
+    with(v, "vlan", [&](auto& e) { number(e, "vlan", 0, 4094, rule.vlan.emplace()); });
     with(v, "dscp", [&](auto& e) { number(e, "dscp", 0, 63, rule.dscp.emplace()); });
     with(v, "icmp_type", [&](auto& e) { number(e, "icmp_type", 0, 255, rule.icmp_type.emplace()); });
     if (rule.source && rule.destination && rule.source->address.family != rule.destination->address.family)

@@ -17,6 +17,8 @@ auto build_soon(std::span<const rule> rules, const rules_to_compile& wanted) {
   return built ? built : build_switch_rules(rules, wanted.outdated, wanted.abandoned);
 }
 
+const std::vector<rule> drops_all{{.match = {}, .action = static_cast<std::uint32_t>(rule_action::drop)}};
+
 } // namespace
 
 rule_compiler::rule_compiler(caf::actor_config& config, std::string name)
@@ -37,8 +39,10 @@ compiled_rules rule_compiler::compile(const rules_to_compile& wanted) {
   if (wanted.outdated.stop_requested())
     return {};
   std::map<model::tenant_id, compiled_tenant> next;
+  std::string refusal;
   for (const auto& [tenant, rules] : *wanted.all) {
-    if (const auto known = tenants_.find(tenant); known != tenants_.end() && known->second.rules == rules) {
+    const auto known = tenants_.find(tenant);
+    if (known != tenants_.end() && known->second.rules == rules) {
       next.insert(*known);
       continue;
     }
@@ -46,13 +50,25 @@ compiled_rules rule_compiler::compile(const rules_to_compile& wanted) {
     auto built = build_soon(rules, wanted), by_packet = build_soon(wide, wanted);
     if (wanted.abandoned.stop_requested())
       return {};
-    if (!built || !by_packet)
-      return {.refusal = std::string{to_string((built ? by_packet : built).error().what)}};
+    if (!built || !by_packet) {
+      refusal += (refusal.empty() ? "tenant " : "; tenant ") + std::to_string(tenant) + ": ";
+      refusal += to_string((built ? by_packet : built).error().what);
+      if (known != tenants_.end()) {
+        next.insert(*known);
+      } else if (!has_compiled_) {
+        auto closed = build_untuned_switch_rules(drops_all);
+        if (!closed)
+          return {.refusal = std::move(refusal)};
+        next[tenant] = {drops_all, std::move(*closed), nullptr, true};
+      }
+      continue;
+    }
     const bool is_one_leaf = rules.size() <= forest_options{}.leaf_rules;
     next[tenant] = {rules, std::move(*built), wide.empty() ? nullptr : std::move(*by_packet), is_one_leaf};
   }
   tenants_ = std::move(next);
-  return {order()};
+  has_compiled_ = true;
+  return {order(), std::move(refusal)};
 }
 
 compiled_rules rule_compiler::tune(const std::stop_token& outdated) {

@@ -33,9 +33,10 @@ struct rules_to_tune {
   std::stop_token outdated;
 };
 struct compiled_rules {
-  /// None when they were outdated, refused, or as good as they get.
+  /// None when they were outdated, or as good as they get.
   std::optional<dataplane::set_classifier> order{};
-  /// Why they were refused; the former ones stay.
+  /// Whose were refused, and why. Such a tenant keeps its former ones. At a start these are unknown, and it begins no
+  /// flows: they might go past a firewall.
   std::string refusal{};
 };
 
@@ -58,6 +59,7 @@ private:
   [[nodiscard]] dataplane::set_classifier order() const;
 
   std::map<model::tenant_id, compiled_tenant> tenants_;
+  bool has_compiled_ = false;
 };
 
 } // namespace glocal::actors

@@ -87,3 +87,30 @@ TEST_CASE("a service with another policy has the rules that it had, and they lea
   w.pass(100ms);
   CHECK(w.fast_path.all<dataplane::install_flow>().size() == 1);
 }
+
+TEST_CASE_METHOD(compiling, "a tenant whose rules are refused holds up no other, and gets past no service") {
+  rules_by_tenant all;
+  all[0].emplace_back().match.vlan = 4095;
+  all[1].resize(1);
+  const auto in_force = [&] {
+    const auto answer = ask(rules_to_compile{std::make_shared<const rules_by_tenant>(all), {}});
+    CHECK_THAT(answer.refusal, Catch::Contains("tenant 0"));
+    REQUIRE(answer.order);
+    CHECK(answer.order->by_tenant.back().tenant == 1);
+    return answer.order->by_tenant;
+  };
+  SECTION("it keeps those it had") {
+    const auto former = compile({1}).order.value().by_tenant;
+    CHECK(in_force()[0].rules == former[0].rules);
+  }
+  SECTION("also where it had none") {
+    (void)compile({});
+    CHECK(in_force().size() == 1);
+  }
+  SECTION("at a start nobody knows which it had, and it is closed until it is mended") {
+    const auto closed = in_force();
+    REQUIRE(closed.size() == 2);
+    CHECK(in_force()[0].rules == closed[0].rules);
+    CHECK(compile({1}).order.value().by_tenant[0].rules->size() == 2);
+  }
+}
