@@ -116,16 +116,16 @@ void vnf_host::instantiate(const model::instantiate_request& wanted, reply_promi
     reading->second = false;
   const auto known = hosted_.find(name);
   if (known != hosted_.end()) {
-    // Of an earlier instance of that name, or the store was restored: no order to end it would count.
-    if (known->second.instance.generation > wanted.instance.generation) {
+    // It may be of an earlier instance of that name, or the store was restored: then no order will end it.
+    if (known->second.instance.generation != wanted.instance.generation) {
       known->second.is_on_trial = true;
       look_later();
-      return tell(promise, {std::nullopt, "another " + name + " is still here"});
+      const bool is_former = known->second.instance.generation < wanted.instance.generation;
+      return tell(promise, {std::nullopt, is_former ? name + " has not left yet since it moved"
+                                                    : "another " + name + " is still here"});
     }
-    const bool is_former = known->second.instance.generation < wanted.instance.generation;
-    if (is_former || !known->second.running)
-      return tell(promise,
-                  {std::nullopt, name + (is_former ? " has not left yet since it moved" : " is being started")});
+    if (!known->second.running)
+      return tell(promise, {std::nullopt, name + " is being started"});
     // Who asks again may have lost what the monitor published, as when the instance came here from another edge.
     if (const auto monitor = directory_->find(edge_names::vnf_monitor(settings_.node, name)))
       send(monitor, lease_regained{});

@@ -1,6 +1,7 @@
 #include "actors/mano/mano_actor.hpp"
 
 #include "actors/edge/scaler.hpp"
+#include "actors/edge/vnf_host.hpp"
 #include "actors/model/catalogue_keys.hpp"
 #include "actors/model/keys.hpp"
 #include "base/log.hpp"
@@ -145,6 +146,14 @@ void mano_actor::follow_instance(const watch_event& event) {
     known.report_due = clock().now();
   if (known.row.phase != row->phase)
     known.changed_at = clock().now();
+  // A restore puts it elsewhere without a move.
+  if (known.version != 0 && (known.row.node != row->node || known.row.generation != row->generation)) {
+    known.is_confirmed = false;
+    if (election_.is_held() && known.row.node != row->node &&
+        std::ranges::count(row->former_nodes, known.row.node) == 0)
+      ask(known.row.node, mano_kind::terminate,
+          model::encode(model::terminate_request{key, known.row.generation, true}), [](const auto&) {});
+  }
   known.row = std::move(*row);
   known.version = event.entry.version;
   wake();

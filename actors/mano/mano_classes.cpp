@@ -151,12 +151,12 @@ const model::vnf_instance& mano_actor::add_instance(const model::vnf_class& vnf_
                          const auto known = instances_.find(name);
                          if (known == instances_.end())
                            return;
-                         if (!done || !done->found) {
-                           instances_.erase(known); // the watch brings it back if it was written after all
-                           return;
-                         }
-                         known->second.version = std::max(known->second.version, done->found->version);
-                         settle(name, "");
+                         if (done && done->ok() && done->found)
+                           known->second.version = std::max(known->second.version, done->found->version);
+                         if (known->second.version == 0)
+                           instances_.erase(known); // the watch has yet to bring it, if it is there
+                         else
+                           settle(name, "");
                        });
   return known.row;
 }

@@ -496,3 +496,51 @@ TEST_CASE(
   world.pass(3s);
   check_has_firewall(world, "dc1", has_devices);
 }
+
+TEST_CASE("an instance is where its restored row says, and only there") {
+  mano_world world;
+  (void)world.add_mano("a", one_movable_firewall());
+  world.pass(4s);
+  world.edit("fw-1", [](auto& row) {
+    row.node = "dc2";
+    row.rloc = mano_world::rloc_of(2);
+    row.generation = 1;
+  });
+  world.pass(15s);
+  check_has_firewall(world, "dc2", true);
+  check_has_firewall(world, "dc1", false);
+}
+
+TEST_CASE("a copy that is older than its restored row gives way") {
+  mano_world world;
+  const auto first = world.add_mano("a", one_movable_firewall());
+  world.pass(4s);
+  caf::anon_send_exit(first, caf::exit_reason::kill);
+  world.edit("fw-1", [](auto& row) { row.generation = 2; });
+  const auto second = world.add_mano("b", one_movable_firewall());
+  world.pass(20s);
+  CHECK(world.said(second, "ready") == "true");
+  world.edges.at("dc1").driver->running.erase("fw-1");
+  world.pass(15s);
+  check_has_firewall(world, "dc1", true);
+}
+
+TEST_CASE("a move that is tried again says what the instance was made from") {
+  mano_world world;
+  (void)world.add_mano("a", one_movable_firewall());
+  world.pass(4s);
+  const auto made_from = world.instance("fw-1").recipe;
+  auto& target = *world.edges.at("dc2").driver;
+  target.takes_state = false;
+  world.edit("fw-1", [](auto& row) { row.next_node = "dc2"; });
+  world.pass(5s);
+  auto changed = one_movable_firewall().classes[0];
+  changed.setup = {"nft -f stricter"};
+  const store::put_op change{store::table::catalogue, model::keys::vnf_class("firewall"), model::encode(changed), 0};
+  REQUIRE(world.execute(change).ok());
+  target.takes_state = true;
+  world.pass(15s);
+  REQUIRE(world.instance("fw-1").node == "dc2");
+  REQUIRE(target.starts == 1);
+  CHECK(world.instance("fw-1").recipe == made_from);
+}

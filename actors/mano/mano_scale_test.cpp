@@ -2,6 +2,7 @@
 
 #include "actors/mano/mano_world_test.hpp"
 #include "actors/model/catalogue_keys.hpp"
+#include "store/codec.hpp"
 
 namespace glocal::actors::testing {
 namespace {
@@ -143,3 +144,25 @@ TEST_CASE("the only instance of a class is drained to move when another one serv
 
 } // namespace
 } // namespace glocal::actors::testing
+
+TEST_CASE("an instance is not forgotten when the answer to its first write is lost") {
+  mano_world world;
+  auto settings = scaled_firewall(1);
+  settings.classes[0].scale->max = 2;
+  (void)world.add_mano("a", settings);
+  world.pass(5s);
+  const auto want = [&](const char* count) {
+    REQUIRE(world.execute(store::put_op{store::table::catalogue, model::keys::wanted("firewall"), count, 0}).ok());
+  };
+  world.simulation.network().set_faults([](const runtime::frame_event& frame) -> runtime::frame_verdict {
+    return {.drop = frame.to == "a" && frame.kind == static_cast<std::uint16_t>(store::frame_kind::batch_reply)};
+  });
+  want("2");
+  world.pass(1500ms);
+  REQUIRE(world.instance("firewall-2").phase == model::instance_phase::starting);
+  want("1");
+  world.pass(4s);
+  world.simulation.network().set_faults({});
+  world.pass(30s);
+  CHECK(world.instance("firewall-2").phase != model::instance_phase::starting);
+}

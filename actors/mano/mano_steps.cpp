@@ -118,6 +118,8 @@ void mano_actor::move(const known_instance& instance, const mano::step& step) {
         return settle(name, "at " + next.node + ": " + reply.failure);
       auto row = next;
       row.rloc = reply.done->rloc;
+      if (reply.done->recipe != 0) // an earlier attempt may have made it
+        row.recipe = reply.done->recipe;
       spdlog::info("instance {} moves to {}", name, row.node);
       if (transfer.take.empty())
         return write(name, version, row);
