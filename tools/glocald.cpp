@@ -247,5 +247,13 @@ int main(int argc, char** argv) {
       spdlog::critical("the node ended with status {}; leaving it ended", status);
     spdlog::shutdown();
   };
-  return glocal::keep_running(keeping, [&] { return run_node(given); });
+  return glocal::keep_running(keeping, [&] {
+    // The node may have been upgraded, which its keeper is not.
+    if (!std::filesystem::equivalent("/proc/self/exe", given.command.front(), unknown)) {
+      glocal::start_logging(given.node, given.log_level, given.log_format);
+      become_successor(given);
+      spdlog::shutdown();
+    }
+    return run_node(given);
+  });
 }

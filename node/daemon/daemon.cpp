@@ -11,6 +11,7 @@
 #include "actors/store/store_cache.hpp"
 #include "actors/store/store_client.hpp"
 #include "actors/store/store_node.hpp"
+#include "base/descriptor.hpp"
 #include "base/hash.hpp"
 #include "base/log.hpp"
 #include "base/memory.hpp"
@@ -38,9 +39,14 @@
 #include <caf/actor_system.hpp>
 
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
 #include <cstdlib>
+#include <cstring>
 #include <limits>
+#include <thread>
+
+#include <fcntl.h>
 
 namespace glocal::node {
 
@@ -91,6 +97,19 @@ expected<std::shared_ptr<const store::hash_ring>, std::string> ring_of(const clu
   return std::make_shared<const store::hash_ring>(std::move(*ring));
 }
 
+/// A second process of an edge would adopt the first one's instances, and end them when its own start fails.
+expected<descriptor, std::string> lock_edge(const std::filesystem::path& run_dir, const std::string& node) {
+  const auto path = run_dir / (node + ".lock");
+  descriptor file{::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600)};
+  if (!file)
+    return unexpected{path.string() + ": " + std::strerror(errno)};
+  const auto until = std::chrono::steady_clock::now() + 3s; // one that was just killed takes a moment
+  for (; ::lockf(file.get(), F_TLOCK, 0) != 0; std::this_thread::sleep_for(10ms)) // which no child inherits
+    if (std::chrono::steady_clock::now() > until)
+      return unexpected{"node " + node + " runs already; stop it first, or reload it"};
+  return file;
+}
+
 } // namespace
 
 /// Members in the order of their construction; ~parts ends them in the reverse order.
@@ -106,6 +125,7 @@ struct daemon::parts {
   const std::uint64_t incarnation = wall_clock();
   const std::chrono::steady_clock::time_point started = std::chrono::steady_clock::now();
 
+  descriptor edge_lock;
   std::unique_ptr<dataplane::eal> environment;
   std::shared_ptr<vnf_drivers> drivers;
   bool stops_instances = true;
@@ -195,6 +215,10 @@ expected<void, std::string> daemon::parts::start() {
     return unexpected{placed.error()};
   ring = std::move(*placed);
   if (is_edge()) {
+    auto locked = lock_edge(options.run_dir, self.name);
+    if (!locked)
+      return unexpected{locked.error()};
+    edge_lock = std::move(*locked);
     const auto records = options.run_dir / (self.name + ".vnfs");
     drivers = std::make_shared<vnf_drivers>(config, records);
     tags = std::make_shared<actors::path_tags>(records / "tags");

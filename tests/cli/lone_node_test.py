@@ -69,6 +69,16 @@ class LoneNode(unittest.TestCase):
         self.write(self.command)
         self.check_kept()
 
+    def test_a_keeper_starts_the_program_that_is_there_by_now(self):
+        program = pathlib.Path(shutil.copy(GLOCALD, self.file.parent))
+        with self.running([program, *self.command[1:], "--restarts", "5"]) as keeper:
+            self.ask("scan?table=user")
+            program.unlink()
+            program.write_text("#!/bin/sh\nexit 0\n")
+            program.chmod(0o700)
+            os.kill(int(subprocess.check_output(["pgrep", "-P", str(keeper.pid)])), signal.SIGKILL)
+            self.assertEqual(keeper.wait(60), 0)
+
     def test_a_store_in_the_run_directory_is_not_left_behind(self):
         self.write(self.command[:self.command.index("--data-dir")])
         refused = subprocess.run(self.command, text=True, capture_output=True, timeout=60)

@@ -140,6 +140,8 @@ def run(report, directory):
             report.check(fetches() and edge(name)["flows_restored"] > 0, f"the connection outlives {name}", f"{edge(name)['flows_restored']} flows restored")
 
         report.check(fetches(), "a page is fetched", "by a connection that stays")
+        twice = in_host("dc1", program, "--config", config(directory), "--node", "dc1", "--run-dir", f"{run_directory()}/{CLUSTER}", check=False)
+        report.check(fetches() and "runs already" in twice.stderr, "a second process of an edge harms nothing", f"exit {twice.returncode}")
         decided, = glocal_json("flow", "ls")["flows"]
         check_overflow(report)
         in_host(DECIDER, "ethtool", "-K", "attach0", "gro", "on")  # as a card has it
