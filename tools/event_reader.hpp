@@ -21,6 +21,9 @@ class event_reader {
 public:
   static constexpr std::size_t max_event_bytes = std::size_t{2} << 20;
 
+  /// @param last_id of an earlier stream; events have it until this one names another.
+  explicit event_reader(std::string_view last_id = {}) { event_.id = last_id; }
+
   /// The events that `piece` completes.
   [[nodiscard]] std::vector<server_event> feed(std::string_view piece);
   [[nodiscard]] bool is_broken() const noexcept { return broken_; }

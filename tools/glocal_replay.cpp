@@ -7,6 +7,7 @@
 #include "tools/replay_view.hpp"
 #include "tools/trace_view.hpp"
 
+#include <algorithm>
 #include <iostream>
 #include <optional>
 
@@ -14,6 +15,10 @@ namespace glocal::cli {
 namespace {
 
 using nlohmann::json;
+
+/// Between two packets. No flow outlives it, and it takes minutes to pass; a clock that is set from 1970 would take
+/// days.
+constexpr std::chrono::weeks longest_silence{1};
 
 /// Prints packets as their ends are known.
 class replay_printer {
@@ -75,6 +80,11 @@ int replay(const replay_options& options) {
   }
   std::optional<dataplane::capture_writer> writer;
   if (!options.out.empty()) {
+    if (std::error_code ignored;
+        std::filesystem::equivalent(options.capture == "-" ? "/dev/stdin" : options.capture, options.out, ignored)) {
+      complain(options.out.string() + " is the capture itself; name another file for --out");
+      return usage;
+    }
     auto created = dataplane::capture_writer::create(options.out);
     if (!created) {
       complain(options.out.string() + ": " + created.error());
@@ -84,9 +94,11 @@ int replay(const replay_options& options) {
   }
   watch_signals();
   std::optional<replay_printer> printer;
-  std::chrono::nanoseconds first_time{0};
+  std::chrono::nanoseconds first_time{0}, latest{0};
   auto started = node::edge_replay::start(
-      *config, {options.edge, options.port, options.vnfs_keep ? node::imagined_vnf::sink : node::imagined_vnf::wire},
+      *config,
+      {options.edge, options.port, options.vnfs_keep ? node::imagined_vnf::sink : node::imagined_vnf::wire,
+       was_interrupted},
       [&](const node::replayed_packet& packet) { printer->print(packet); },
       [&](const node::left_frame& left) {
         if (!printer)
@@ -111,11 +123,22 @@ int replay(const replay_options& options) {
     if (!packet->has_value())
       break;
     if (count == 0)
-      first_time = (*packet)->time;
+      latest = first_time = (*packet)->time;
+    if ((*packet)->time - latest > longest_silence) {
+      complain(options.capture + ": time leaps by more than a week after " + std::to_string(count) +
+               " packets; cut the capture there (editcap -r)");
+      damaged = true;
+      break;
+    }
+    latest = std::max(latest, (*packet)->time);
     (*started)->feed(**packet);
   }
   (*started)->finish();
   printer->finish();
+  if (writer && !writer->flush()) {
+    complain(options.out.string() + " could not be written whole; is the disk full?");
+    return failed;
+  }
   if (was_interrupted())
     return interrupted;
   return damaged ? partial : printer->summary().arrived() == 0 ? no_match : done;

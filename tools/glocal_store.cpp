@@ -86,6 +86,13 @@ int show_written(const store_options& options, const store_nodes::reply& reply) 
   return done;
 }
 
+int flush_output() {
+  if (std::cout.flush())
+    return done;
+  complain("standard output can't be written");
+  return failed;
+}
+
 } // namespace
 
 std::optional<store_nodes> store_nodes::find(const store_options& options, int& code, among which) {
@@ -179,13 +186,13 @@ int store_get(const store_options& options, const std::string& key, bool raw) {
     return complain_of(reply);
   if (options.format == output::json) {
     print_json(reply.body);
-    return done;
+    return flush_output();
   }
   const auto value = bytes_of(reply.body, "value");
   std::cout << (options.base64 ? to_base64(value) : value);
   if (!raw)
     std::cout << '\n';
-  return done;
+  return flush_output();
 }
 
 int store_put(const store_options& options, const store_put_options& what) {
@@ -196,6 +203,10 @@ int store_put(const store_options& options, const store_put_options& what) {
   auto value = what.value;
   if (value == "-")
     value.assign(std::istreambuf_iterator<char>{std::cin}, {});
+  if (std::ferror(stdin) != 0) {
+    complain("standard input can't be read; nothing is written");
+    return usage;
+  }
   auto body = body_of(options, what.key);
   if (options.base64 && what.value != "-")
     body["value_base64"] = value;
@@ -276,7 +287,7 @@ public:
   int run(store_nodes& nodes) {
     auto failing_since = clock::now();
     while (!over()) {
-      event_reader reader;
+      event_reader reader{id_};
       bool heard = false;
       const auto said = node::stream_node(
           nodes.address(), target(), stream_silence,
@@ -308,7 +319,7 @@ public:
       nodes.next();
       std::this_thread::sleep_for(retry_pause);
     }
-    return was_interrupted() ? interrupted : done;
+    return was_interrupted() ? interrupted : code_;
   }
 
 private:

@@ -117,4 +117,8 @@ void capture_writer::write(byte_view frame, std::chrono::microseconds time) {
               reinterpret_cast<const unsigned char*>(frame.data()));
 }
 
+bool capture_writer::flush() {
+  return ::pcap_dump_flush(dumper_.get()) == 0 && std::ferror(::pcap_dump_file(dumper_.get())) == 0;
+}
+
 } // namespace glocal::dataplane

@@ -55,6 +55,8 @@ public:
   /// @error the file cannot be made.
   [[nodiscard]] static expected<capture_writer, std::string> create(const std::filesystem::path& file);
   void write(byte_view frame, std::chrono::microseconds time);
+  /// @return whether all that was written has reached the file.
+  [[nodiscard]] bool flush();
 
 private:
   struct closer {

@@ -307,8 +307,12 @@ void edge_replay::parts::feed(const dataplane::captured_packet& packet) {
   if (count++ == 0)
     first_time = packet.time;
   const auto offset = packet.time - first_time;
-  if (offset.count() > 0)
-    pass_until(begin_ns + static_cast<std::uint64_t>(offset.count()));
+  constexpr std::uint64_t minute_ns = 60'000'000'000;
+  for (const auto due = begin_ns + static_cast<std::uint64_t>(std::max(offset, 0ns).count()); now_ns < due;) {
+    if (options.is_called_off())
+      return;
+    pass_until(std::min(due, now_ns + minute_ns));
+  }
   replayed_packet out;
   out.number = count;
   out.time = offset;

@@ -41,6 +41,8 @@ struct replay_options {
   /// All packets arrive by this port; empty: each by its own.
   std::string port;
   imagined_vnf vnfs = imagined_vnf::wire;
+  /// Asked while time passes towards a packet, which then does not arrive.
+  std::function<bool()> is_called_off = [] { return false; };
 };
 
 /// What became of one packet of the capture.

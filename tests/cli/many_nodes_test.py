@@ -112,6 +112,18 @@ class ManyNodes(unittest.TestCase):
                 self.assertEqual(in_vain, [])
                 self.assertEqual([self.nodes.asked[node, last_page] for node in ADDRESSES], [1] * len(ADDRESSES))
 
+    def test_a_watch_keeps_its_position_through_a_stream_without_ids(self):
+        positions = []
+
+        def answer(asked):
+            if asked.page == "store/watch":
+                positions.append(asked.query.get("from"))
+                asked.wfile.write(b'event: put\ndata: {"key": "k"}\n\n')
+            return {}
+
+        self.glocal(answer, "watch", "user", "--from", "41", "--count", "2")
+        self.assertEqual(positions, ["41", "41"])
+
     def test_no_edge_is_asked_what_only_store_nodes_can_do(self):
         for words, code in ((["drain", "s1"], 0), (["rebalance"], 0), (["backup", self.directory / "backup"], 5)):
             self.glocal(usual, "store", *words, expect=code)

@@ -100,6 +100,16 @@ class RealMachines(unittest.TestCase):
                 watch.terminate()
             self.assertTrue(is_told)
 
+    def test_input_and_output_that_fail_are_no_success(self):
+        self.glocal("put", "user", "k", "kept")
+        directory = os.open(self.root, os.O_RDONLY)
+        self.addCleanup(os.close, directory)
+        self.assertEqual(subprocess.run(**self.command("put", "user", "k", "-"), stdin=directory).returncode, 2)
+        self.assertEqual(self.glocal("get", "user", "k").stdout, "kept\n")
+        with open("/dev/full", "w") as full:
+            for verb in ("get", "watch"):
+                self.assertEqual(subprocess.run(**self.command(verb, "user", "k"), stdout=full, timeout=60).returncode, 1)
+
     def test_a_wrong_or_missing_token_is_said(self):
         wrong = self.token("wrong", "the-token-of-another-cluster")
         self.assertIn("s2 is unreachable: http://127.0.0.2", self.glocal("status", expect=7, GLOCAL_TOKEN_FILE=wrong).stderr)

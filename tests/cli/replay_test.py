@@ -96,6 +96,34 @@ class ReplayTest(unittest.TestCase):
         self.assertEqual(done["packets"][0]["verdict"], {"result": "dropped", "reason": "unknown_path", "to": None})
         self.assertEqual(done["packets"][0]["key"], "tcp 10.1.0.7:51514 > 203.0.113.9:80")
 
+    def with_matches(self, matches):
+        """Of one more service."""
+        file = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "cluster.yaml")
+        service = f"  - {{name: odd, match: {json.dumps(matches)}, chain: [firewall]}}\n"
+        file.write_text(pathlib.Path(FIGURE3).read_text().replace("\nservices:\n", "\nservices:\n" + service))
+        return replay(CAPTURE, config=file)
+
+    def test_a_vlan_that_no_classifier_takes_is_refused(self):
+        self.assertIn(b"0 to 4094", self.with_matches([{"vlan": 4095}]).stderr)
+
+    def test_rules_that_are_beyond_the_classifier_let_nothing_past(self):
+        done = self.with_matches([{"protocol": "udp", "destination_ports": f"{1000 + i}-{40000 + i}"} for i in range(200)])
+        self.assertIn(b"refused: tenant 0", done.stderr)
+        self.assertIn(b"policy_drop", done.stdout)
+        self.assertNotIn(b"forwarded", done.stdout)
+
+    def test_the_capture_is_not_written_over(self):
+        both = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "x.pcap")
+        both.write_bytes(CAPTURE)
+        done = subprocess.run([GLOCAL, "replay", both, "--config", FIGURE3, "--edge", "sub-edge", "--out", both], capture_output=True, timeout=60)
+        self.assertEqual((done.returncode, both.read_bytes()), (2, CAPTURE))
+
+    def test_a_full_disk_is_no_success(self):
+        self.assertEqual(replay(CAPTURE, "--out", "/dev/full").returncode, 1)
+
+    def test_a_leap_of_years_is_damage(self):
+        self.assertEqual(replay(pcap((-1_700_000_000, REQUEST), (0, REQUEST))).returncode, 7)
+
     def test_exit_codes(self):
         for code, says, done in (
             (2, b"no edge of cluster figure3", replay(CAPTURE, edge="store1")),
