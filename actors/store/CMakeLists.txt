@@ -12,8 +12,6 @@ glocal_test(actors_store_test
   SOURCES actor_store_test.cpp attempts_test.cpp digest_actor_test.cpp embedded_register_test.cpp engine_pace_test.cpp group_gate_test.cpp
           placement_actor_test.cpp request_round_test.cpp store_cache_test.cpp store_faults_test.cpp store_large_test.cpp store_memory_test.cpp
           store_register_kinds_test.cpp store_register_test.cpp store_repeats_test.cpp store_resize_test.cpp store_slow_disk_test.cpp
-          store_threads_test.cpp background_window_test.cpp watch_queue_test.cpp store_leases_test.cpp
+          store_threads_test.cpp background_window_test.cpp watch_queue_test.cpp store_leases_test.cpp store_disk_stories_test.cpp
   LINKS glocal_actors_store)
 target_precompile_headers(actors_store_test REUSE_FROM glocal_caf_pch)
-# Under the sanitizers it takes 280 s on a slow machine.
-set_tests_properties(actors_store_test PROPERTIES TIMEOUT 900)

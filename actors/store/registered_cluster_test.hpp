@@ -46,4 +46,41 @@ struct registered_cluster : resized_cluster {
   }
 };
 
+/// Writes on without waiting for the answers.
+class open_loop_writer {
+public:
+  static constexpr auto period = 50ms;
+
+  explicit open_loop_writer(store_cluster& cluster) : cluster_{cluster} {}
+
+  void write() {
+    for (int i = 0; i < 4; ++i) {
+      const auto key = "meanwhile" + std::to_string(++written_);
+      cluster_.user->execute({store::put_op{store::table::user, key, "there"}},
+                             [key, acknowledged = acknowledged_](const auto& results) {
+                               if (results && results->front().ok())
+                                 acknowledged->push_back(key);
+                             });
+    }
+  }
+  void write_for(std::chrono::milliseconds time) {
+    for (; time > 0ms; time -= period) {
+      write();
+      cluster_.sim.advance(std::min(time, period));
+    }
+  }
+  /// All is there that was acknowledged since the last check.
+  void check() {
+    for (const auto& key : std::exchange(*acknowledged_, {})) {
+      INFO(key);
+      REQUIRE(cluster_.value(store::table::user, key) == "there");
+    }
+  }
+
+private:
+  store_cluster& cluster_;
+  std::shared_ptr<std::vector<std::string>> acknowledged_ = std::make_shared<std::vector<std::string>>();
+  int written_ = 0;
+};
+
 } // namespace glocal::actors

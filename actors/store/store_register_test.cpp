@@ -92,29 +92,12 @@ public:
       cluster_.check_tells_no_lie();
       cluster_.check_settles();
       REQUIRE(cluster_.agreed("host").empty() != cluster_.is_embedded);
-      for (const auto& key : std::exchange(*acknowledged_, {})) {
-        INFO(key);
-        REQUIRE(cluster_.value(store::table::user, key) == "there");
-      }
+      meanwhile_.check();
     }
   }
 
 private:
-  /// Nobody waits for the answers.
-  void write_for(std::chrono::milliseconds time) {
-    for (; time > 0ms; time -= 50ms) {
-      for (int i = 0; i < 4; ++i) {
-        const auto key = "meanwhile" + std::to_string(++written_);
-        cluster_.user->execute({store::put_op{store::table::user, key, "there"}},
-                               [key, acknowledged = acknowledged_](const auto& results) {
-                                 if (results && results->front().ok())
-                                   acknowledged->push_back(key);
-                               });
-      }
-      cluster_.sim.advance(std::min(time, 50ms));
-    }
-  }
-  void write_up_to(int most_ms) { write_for(std::chrono::milliseconds{up_to(most_ms)}); }
+  void write_up_to(int most_ms) { meanwhile_.write_for(std::chrono::milliseconds{up_to(most_ms)}); }
   /// It is back, and has not caught up.
   void leave_behind(int host) {
     const auto node = up_to(cluster_.size.nodes);
@@ -139,7 +122,7 @@ private:
   void take_register_from(int host) {
     for (int tries = 0; !cluster_.take_register_from(host); ++tries) {
       REQUIRE(tries < 20);
-      write_for(500ms);
+      meanwhile_.write_for(500ms);
     }
   }
 
@@ -168,7 +151,7 @@ private:
   void move(int host) {
     tell("the register leaves s{}", host);
     take_register_from(host);
-    write_for(1ms);
+    meanwhile_.write_for(1ms);
   }
   void lose_host(int host) {
     tell("s{} dies, and is given up", host);
@@ -188,8 +171,7 @@ private:
   }
 
   registered_cluster cluster_;
-  std::shared_ptr<std::vector<std::string>> acknowledged_ = std::make_shared<std::vector<std::string>>();
-  int written_ = 0;
+  open_loop_writer meanwhile_{cluster_};
 };
 
 } // namespace

@@ -14,9 +14,6 @@ glocal_test(classify_test
   THREADS "[threads]" SECONDS 100
   SOURCES bit_choice_test.cpp classifier_test.cpp rule_file_test.cpp rule_table_test.cpp rule_test.cpp
   LINKS glocal_classify glocal_wire_testing)
-if(GLOCAL_SANITIZE MATCHES address)
-  set_tests_properties(classify_test PROPERTIES TIMEOUT 600) # it takes 250 to 280 s on a Skylake
-endif()
 
 glocal_fuzzer(rule_text_fuzz SOURCES rule_text_fuzz.cpp LINKS glocal_classify)
 glocal_fuzzer(rule_file_fuzz SOURCES rule_file_fuzz.cpp LINKS glocal_classify)
