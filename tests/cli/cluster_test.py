@@ -138,10 +138,12 @@ s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
 s.bind(("{address}", 5000))
 s.settimeout(2)
 print("bound", flush=True)
+open(0).read()  # until it is sent
 try: print(s.recvfrom(100)[0].decode())
 except TimeoutError: print("nothing")
 """
-        listener = subprocess.Popen([GLOCAL, "exec", server, "--", "python3", "-c", receive], env=self.environment, text=True, stdout=subprocess.PIPE)
+        listener = subprocess.Popen([GLOCAL, "exec", server, "--", "python3", "-c", receive], env=self.environment, text=True,
+                                    stdin=subprocess.PIPE, stdout=subprocess.PIPE)
         self.assertEqual(listener.stdout.readline(), "bound\n")
         self.inside(client, "python3", "-c", f"import socket; socket.socket(socket.AF_INET, socket.SOCK_DGRAM).sendto(b'hello', ('{address}', 5000))")
         return listener.communicate(timeout=PATIENCE_S)[0].strip()

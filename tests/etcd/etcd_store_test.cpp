@@ -82,11 +82,18 @@ TEST_CASE("a watch of an etcd that says nothing is suspect after three seconds, 
   etcd_store_fixture fixture{etcd.endpoints()};
   contract_copy copy;
   (void)fixture.subject().watch(table::paths, "", [&](const watch_event& event) { copy.apply(event); });
+  const auto await_suspicion = [&] {
+    fixture.run_until([&] {
+      fixture.jump(100ms);
+      return copy.last_mark() == watch_event::kind::suspect;
+    });
+  };
+  fixture.jump(0s);
   fixture.run_until_idle();
   etcd.at(0).stop();
-  fixture.run_for(2000ms);
+  fixture.jump(3s);
   CHECK(copy.count(watch_event::kind::suspect) == 0);
-  fixture.run_until([&] { return copy.count(watch_event::kind::suspect) == 1; });
+  await_suspicion();
   etcd.at(0).resume();
   fixture.run_until_idle();
   CHECK(copy.last_mark() == watch_event::kind::live);
@@ -96,7 +103,7 @@ TEST_CASE("a watch of an etcd that says nothing is suspect after three seconds, 
 
   // The next time it is waited for on the connection that there is.
   etcd.at(0).stop();
-  fixture.run_until([&] { return copy.last_mark() == watch_event::kind::suspect; });
+  await_suspicion();
   etcd.at(0).resume();
   fixture.run_until([&] { return copy.last_mark() == watch_event::kind::live; });
 }

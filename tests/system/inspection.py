@@ -1,6 +1,7 @@
 """Looking into a running cluster: actors of all nodes are listed; a service module killed under traffic comes back without
 harm to the flow that runs and decides new ones; metrics parse; the log's level changes while the nodes run."""
 
+import concurrent.futures
 import json
 import pathlib
 import re
@@ -96,8 +97,8 @@ def check_kill(report, web):
     report.check(download.is_running(), "the download outlived it", "still running")
     fresh = in_host("subscriber", "curl", "--silent", "--max-time", "20", f"http://{GOOD}/body.bin", "--output", "/dev/null", check=False)
     report.check(fresh.returncode == 0, "a new flow is decided", f"curl exit {fresh.returncode}")
-    decided = actors()[DECIDER, MODULE]["state"]
-    report.check(int(decided["decided"]) >= 1, "by the new module", f"decided {decided['decided']}")
+    decided = eventually(lambda: int(actors()[DECIDER, MODULE]["state"]["decided"]), "a fresh summary of the module")
+    report.check(decided >= 1, "by the new module", f"decided {decided}")
     arrived = download.finish()
     report.check(arrived == web.sha256, "the established flow went on to its last byte", f"SHA-256 {arrived[:16]}")
     report.check(losses() == lost, "no edge dropped a packet meanwhile", f"{lost or 'none before and after'}")
@@ -110,9 +111,11 @@ def check_trace(report):
     """Requests while the store clients of all nodes are traced: each hears of the store every second."""
     traced = subprocess.Popen([GLOCAL, "actors", "trace", "store client", "--count", "200", "--for", "60s", "-o", "json"],
                               stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-    while traced.poll() is None:
-        in_host("subscriber", "curl", "--silent", "--max-time", "20", f"http://{GOOD}/", "--output", "/dev/null", check=False)
-    out, err = traced.communicate()
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        reading = pool.submit(traced.communicate)  # about as much as a pipe holds
+        while not reading.done():
+            in_host("subscriber", "curl", "--silent", "--max-time", "20", f"http://{GOOD}/", "--output", "/dev/null", check=False)
+    out, err = reading.result()
     seen = json.loads(out)
     report.check(traced.returncode == 0 and "limit reached: 200 messages" in err and seen["limit_reached"] == "count" and
                  len(seen["messages"]) == 200, "a trace ends at its count and says so", err.strip().splitlines()[-1])

@@ -50,6 +50,7 @@ def run(report, directory):
 
     glocal("lisp", "map", "192.168.9.0/24", "10.0.4.2", "10.0.5.2")
     known = eventually(lambda: registered().get("192.168.9.0/24"), "what was mapped by hand is listed")
+    eventually(lambda: query("192.168.9.6")[1].get("eid") == known["eid"], "the Map-Server has heard of it")
     report.check(rlocs(query("192.168.9.7")[1]) == ["10.0.4.2", "10.0.5.2"], "a mapping made by hand is answered", f"{known['site']}")
     around = query("192.168.200.7")[1]
     hides = ipaddress.ip_network(known["eid"]).subnet_of(ipaddress.ip_network(around["eid"]))

@@ -66,10 +66,10 @@ def scenario(report, directory):
         pauses, broken = stage.pauses(moved)
         longest = max((pause for pause, _ in pauses), default=0)
         earlier = brought()
-        time.sleep(1)
+        eventually(lambda: all(brought().get(port, 0) > count for port, count in earlier.items()), "each download brings more")
         now = brought()
         report.check(len(earlier) == DOWNLOADS and not broken and all(now.get(port, 0) > count for port, count in earlier.items()),
-                     "the downloads go on behind the other edge", f"longest noted pause {longest:.1f} s, {broken} broken, {earlier} bytes, a second later {now}")
+                     "the downloads go on behind the other edge", f"longest noted pause {longest:.1f} s, {broken} broken, {earlier} bytes, then {now}")
         after = {flow["tuple"]: flow["path"] for flow in glocal_json("flow", "ls")["flows"]}
         report.check(all(after.get(name) == path for name, path in before.items()), "each has the chain it had", f"{len(before)} flows")
     finally:

@@ -170,7 +170,7 @@ def check_operations(report):
 
 
 def check_leases(report):
-    status, granted = answer("s1", "lease/grant", body={"ttl_ms": 1000})
+    status, granted = answer("s1", "lease/grant", body={"ttl_ms": 5000})
     lease = granted["lease"]
     written, _ = answer("s2", "put", body=row("mortal", "x", lease=lease))
     renewed, _ = answer("s3", "lease/renew", body={"lease": lease})
@@ -316,9 +316,10 @@ def check_watch(report, file):
     for i in range(180, 200):
         answer("s1", "put", body=row(f"w/{i % 10}", str(i), timeout_ms=10_000, repeat=True))
     again = Stream("s3", "table=user&prefix=w/", "-H", f"Last-Event-ID: {resumed_from}")
-    again.await_event(lambda event: event["event"] == "put" and event["data"]["value"] == "199", "the last change comes", 40)
+    missed = {str(i) for i in range(160, 200)}  # of several slots, so in no order
+    eventually(lambda: missed <= {event["data"]["value"] for event in again.changes()}, "all changes come", 40)
     seen = [event["data"]["value"] for event in again.changes()]
-    report.check({str(i) for i in range(160, 200)} <= set(seen) and "0" not in seen, "another node goes on from the last id", f"{len(seen)} changes")
+    report.check(missed <= set(seen) and "0" not in seen, "another node goes on from the last id", f"{len(seen)} changes")
     for stream in (one, many, again):
         stream.stop()
     start_node(file, "s2")
