@@ -13,7 +13,7 @@ namespace {
 #ifdef __SANITIZE_ADDRESS__
 constexpr unsigned long disk_stories = 1;
 #else
-constexpr unsigned long disk_stories = 20;
+constexpr unsigned long disk_stories = 40;
 #endif
 
 class disk_story : seeded_story {
@@ -31,19 +31,45 @@ public:
                                     &disk_story::mend,         &disk_story::restart, &disk_story::drain,
                                     &disk_story::take_register};
     for (; steps > 0; --steps) {
-      const auto node = up_to(cluster_.size.nodes);
+      const auto node = up_to(3) > 1 && register_host() != 0 ? register_host() : up_to(cluster_.size.nodes);
       (this->*pick(all))(node);
       pass(std::chrono::milliseconds{up_to(pick(std::array{10, 1000, 8000}))});
     }
     cluster_.check_tells_no_lie();
+    const auto last = up_to(cluster_.size.nodes);
     for (int node = 1; node <= cluster_.size.nodes; ++node)
-      mend(node);
+      if (node != last)
+        mend(node);
+    if (cluster_.size.copies > 2 && broken_.contains(last))
+      check_goes_on_without(last);
+    mend(last);
     cluster_.check_settles();
     meanwhile_.check();
   }
 
 private:
   store_cluster::store_host& host(int node) { return cluster_.hosts.at(resized_cluster::name_of(node)); }
+
+  /// 0: none.
+  int register_host() {
+    const auto name = cluster_.states("store register", "host").front();
+    return name.empty() ? 0 : std::stoi(name.substr(1));
+  }
+  /// Or an operator is told what the register waits for. A slot waits for its last member.
+  void check_goes_on_without(int node) {
+    pass(15s);
+    const auto faults = Catch::Detail::stringify(cluster_.states("store register", "fault"));
+    if (faults.find("waits for " + resized_cluster::name_of(node)) != std::string::npos)
+      return;
+    for (const auto& [slot, value] : cluster_.registered())
+      if (value.view.members.size() == 1 && value.view.primary.node == resized_cluster::name_of(node))
+        return;
+    const auto unknown = cluster_.load.unknown;
+    for (int i = 0; i < 60; ++i)
+      cluster_.load.write();
+    if (cluster_.load.unknown != unknown)
+      FAIL(cluster_.load.unknown - unknown << " writes failed; " << faults);
+  }
 
   void pass(std::chrono::milliseconds time) {
     tell("{} ms pass", time.count());
