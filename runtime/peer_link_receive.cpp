@@ -110,7 +110,7 @@ bool peer_link::on_casts(inbound& in, const std::shared_ptr<received_run>& run, 
   const auto [target, batches] = context_.actors->look_up(*name);
   const auto begin = rest;
   std::size_t count = 0;
-  for_each_frame(begin, [&](const frame_header& header, byte_view body) {
+  for_each_frame(begin, [&, &target = target, batches = batches](const frame_header& header, byte_view body) {
     if (header.type != frame_type::cast || header.target != slot)
       return false;
     if (!is_one_message(body)) {

@@ -5,6 +5,7 @@
 #include "dataplane/dpdk/memif_guard.hpp"
 #include "dataplane/wire/testing/packet_builder.hpp"
 #include "node/drivers/memif_driver.hpp"
+#include "node/process.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -173,5 +174,14 @@ TEST_CASE("a program that does not start is an error that names its log") {
   REQUIRE_FALSE(function);
   CHECK_THAT(function.error().message, Catch::Contains("shield.log"));
   CHECK_FALSE(driver.alive("shield"));
+  std::filesystem::remove_all(directory);
+}
+
+TEST_CASE("a program that is never ready is not left running") {
+  const auto directory = std::filesystem::temp_directory_path() / ("ddos-filter-test4-" + std::to_string(::getpid()));
+  node::memif_driver driver{directory};
+  const auto held = (directory / "held").string();
+  REQUIRE_FALSE(driver.start({"idle", "flock " + held + " sh -c 'sleep 60' sh", 0, 1s}));
+  CHECK(node::run_checked({.argv = {"flock", "--wait", "20", held, "true"}}));
   std::filesystem::remove_all(directory);
 }

@@ -149,10 +149,11 @@ void mano_actor::follow_instance(const watch_event& event) {
   // A restore puts it elsewhere without a move.
   if (known.version != 0 && (known.row.node != row->node || known.row.generation != row->generation)) {
     known.is_confirmed = false;
+    const bool when_quiet = row->generation >= known.row.generation; // an edge goes on feeding a newer copy
     if (election_.is_held() && known.row.node != row->node &&
         std::ranges::count(row->former_nodes, known.row.node) == 0)
       ask(known.row.node, mano_kind::terminate,
-          model::encode(model::terminate_request{key, known.row.generation, true}), [](const auto&) {});
+          model::encode(model::terminate_request{key, known.row.generation, when_quiet}), [](const auto&) {});
   }
   known.row = std::move(*row);
   known.version = event.entry.version;

@@ -544,3 +544,20 @@ TEST_CASE("a move that is tried again says what the instance was made from") {
   REQUIRE(target.starts == 1);
   CHECK(world.instance("fw-1").recipe == made_from);
 }
+
+TEST_CASE("a copy that is newer than its restored row ends though its edge keeps it busy") {
+  mano_world world;
+  (void)world.add_mano("a", one_movable_firewall());
+  world.pass(4s);
+  const auto saved = world.instance("fw-1");
+  world.edit("fw-1", [](auto& row) { row.next_node = "dc2"; });
+  world.pass(15s);
+  world.edit("fw-1", [&](auto& row) { row = saved; });
+  for (auto passed = 0ms; passed < 15s; passed += 50ms) {
+    for (auto& port : world.edges.at("dc2").fast_path.counters->ports)
+      port.tx_packets.add(1);
+    world.pass(50ms);
+  }
+  check_has_firewall(world, "dc1", true);
+  check_has_firewall(world, "dc2", false);
+}

@@ -12,8 +12,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-/// DPDK takes a second or two to start.
-constexpr auto start_patience = 20s;
 /// A function that does not end by itself is killed.
 constexpr auto stop_patience = 5s;
 
@@ -22,7 +20,7 @@ constexpr auto stop_patience = 5s;
 constexpr const char* launch = R"(
 ready=$0.$$.ready; command=$1; shift
 rm -f "$ready"; mkfifo -m 600 "$ready" || exit 1
-( setsid sh -c "exec $command \"\$@\"" function "$@" --ready "$ready" </dev/null >>"$0.log" 2>&1
+( setsid sh -c "echo \$\$ >\"\$0.session\"; exec $command \"\$@\"" "$0" "$@" --ready "$ready" </dev/null >>"$0.log" 2>&1
   [ -p "$ready" ] && echo >"$ready" ) >/dev/null 2>&1 &
 read -r pid <"$ready"; rm -f "$ready"; echo "$pid")";
 
@@ -67,9 +65,15 @@ expected<started_instance, driver_error> memif_driver::start(const function_spec
   const auto in = words(out.in, ".in"), other = words(out.out, ".out");
   const auto said =
       run_checked({.argv = {"sh", "-c", launch, path_of(spec.name, ""), spec.command, "--in", in, "--out", other},
-                   .timeout = start_patience});
-  if (!said)
+                   .timeout = spec.patience});
+  pid_t session = 0;
+  std::ifstream{path_of(spec.name, ".session")} >> session;
+  std::filesystem::remove(path_of(spec.name, ".session"), failure);
+  if (!said) {
+    if (session > 1) // it has left the group that a time-out kills
+      ::kill(-session, SIGKILL);
     return unexpected{host_error(said.error().message)};
+  }
   pid_t pid = 0;
   (void)std::from_chars(said->data(), said->data() + said->size(), pid);
   const auto process = identify(pid);
@@ -94,7 +98,7 @@ expected<void, driver_error> memif_driver::stop(std::string_view name) {
       ::kill(process->pid, SIGKILL);
   }
   std::error_code failure;
-  for (const auto* what : {".pid", ".in", ".out"})
+  for (const auto* what : {".pid", ".session", ".in", ".out"})
     std::filesystem::remove(path_of(name, what), failure);
   return {};
 }

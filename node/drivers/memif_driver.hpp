@@ -11,6 +11,7 @@
 
 #include "node/drivers/netns_driver.hpp"
 
+#include <chrono>
 #include <filesystem>
 #include <string>
 #include <string_view>
@@ -23,6 +24,8 @@ struct function_spec {
   std::string command;
   /// As of instance_spec: picks the arms' addresses.
   std::uint32_t index = 0;
+  /// It is killed when it is not ready by then. DPDK takes a second or two.
+  std::chrono::milliseconds patience{20'000};
 };
 
 class memif_driver {
