@@ -119,7 +119,8 @@ public:
   void lost(const std::string& reason);
   /// Frames that came by `via`; ignored when that is not the established connection (any more). One thread at a time.
   /// @error what no correct node sends; the network then ends the connection.
-  [[nodiscard]] expected<void, std::string> receive(const peer_connection& via, std::shared_ptr<received_run> run);
+  [[nodiscard]] expected<void, std::string> receive(const peer_connection& via,
+                                                    const std::shared_ptr<received_run>& run);
   [[nodiscard]] bool up() const;
   /// The pause before the next attempt; nothing when nobody is interested or the link is not down.
   [[nodiscard]] std::optional<caf::timespan> retry_pause() const;

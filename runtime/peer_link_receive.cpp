@@ -53,7 +53,7 @@ void enqueue(const caf::actor& to, caf::strong_actor_ptr from, caf::message_id i
 
 } // namespace
 
-expected<void, std::string> peer_link::receive(const peer_connection& via, std::shared_ptr<received_run> run) {
+expected<void, std::string> peer_link::receive(const peer_connection& via, const std::shared_ptr<received_run>& run) {
   std::shared_ptr<inbound> in;
   std::uint64_t cost = 0;
   {

@@ -68,7 +68,7 @@ eal& environment() {
   return **started;
 }
 
-void order(southbound& edge, command what) {
+void order(southbound& edge, const command& what) {
   const auto until = std::chrono::steady_clock::now() + 5s;
   while (!edge.submit(command{what})) {
     REQUIRE(std::chrono::steady_clock::now() < until);
@@ -90,6 +90,7 @@ TEST_CASE("a flood's source is cut to its rate, others pass, and the process end
   // Forty sources once (more than a burst, so the flood is judged in one go when both arms are there), one a hundred
   // times, and a last one: when that came through, all before it were judged.
   std::vector<bytes> frames;
+  frames.reserve(141);
   for (int i = 0; i < 40; ++i)
     frames.push_back(packet_of("10.1.1." + std::to_string(i + 1)));
   frames.insert(frames.end(), 100, packet_of("10.1.2.1"));

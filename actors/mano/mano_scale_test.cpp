@@ -102,11 +102,11 @@ TEST_CASE("of a large class one instance of 32 is made anew at a time, or ended"
     change_class();
     world.pass(1s);
     CHECK(serving() == 124);
-    for (int second = 0; second < 150 && starts() < 2 * 128; ++second) {
+    for (int second = 0; second < 150 && starts() < 2UL * 128; ++second) {
       world.pass(1s);
       REQUIRE(serving() >= 120); // and those that have just begun are not reported yet
     }
-    CHECK(starts() == 2 * 128);
+    CHECK(starts() == 2UL * 128);
   }
   SECTION("ended") {
     settings.classes[0].scale = {122, 122, 50};
@@ -142,9 +142,6 @@ TEST_CASE("the only instance of a class is drained to move when another one serv
   CHECK(running_at(world, "dc2") == 1);
 }
 
-} // namespace
-} // namespace glocal::actors::testing
-
 TEST_CASE("an instance is not forgotten when the answer to its first write is lost") {
   mano_world world;
   auto settings = scaled_firewall(1);
@@ -166,3 +163,6 @@ TEST_CASE("an instance is not forgotten when the answer to its first write is lo
   world.pass(30s);
   CHECK(world.instance("firewall-2").phase != model::instance_phase::starting);
 }
+
+} // namespace
+} // namespace glocal::actors::testing
