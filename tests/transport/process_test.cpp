@@ -296,7 +296,7 @@ TEST_CASE(
   CHECK_THAT(a.ask("parrot"), Catch::StartsWith("overloaded"));
   // Heartbeats pass: the peer lives.
   CHECK(a.stats().connected);
-  CHECK(peak_resident_bytes(b.process.pid()) - before < std::uint64_t{16} << 20);
+  CHECK(peak_resident_bytes(b.process.pid()) < before + (std::uint64_t{16} << 20));
 }
 
 TEST_CASE("a flood at a process that stands still is bounded, and what was accepted arrives when it goes on") {
@@ -350,8 +350,8 @@ TEST_CASE("a peer that reads slowly costs bounded memory, harms no other, and ge
     CHECK(a.ask("parrot", "hello", patience, "c") == "hello");
   }
   CHECK(accepted_while_slow > 0);
-  CHECK(peak_resident_bytes(::getpid()) - self_before < std::uint64_t{16} << 20);
-  CHECK(peak_resident_bytes(b.process.pid()) - b_before < std::uint64_t{16} << 20);
+  CHECK(peak_resident_bytes(::getpid()) < self_before + (std::uint64_t{16} << 20));
+  CHECK(peak_resident_bytes(b.process.pid()) < b_before + (std::uint64_t{16} << 20));
   between.open();
   // Not overtaken by a request either: when this is answered, all before it has been handled.
   runtime::when_writable(self.operator->(), a.via, "b");
