@@ -4,6 +4,7 @@
 #include "runtime/tcp_transport.hpp"
 
 #include "runtime/flow_control.hpp"
+#include "runtime/frame.hpp"
 #include "runtime/sockets.hpp"
 #include "runtime/test_actors.hpp"
 #include "tests/support/child_process.hpp"
@@ -336,11 +337,22 @@ TEST_CASE("a peer that reads slowly costs bounded memory, harms no other, and ge
       ++sent;
     return sent - before;
   };
+  const auto await_room = [&] {
+    runtime::when_writable(self.operator->(), a.via, "b");
+    bool told = false;
+    self->receive([&](writable_atom, const std::string& node) { told = node == "b"; }, caf::after(patience) >> [] {});
+    REQUIRE(told);
+  };
   CHECK(send_what_fits() > 1000); // and then it is refused
   const auto window = transport_limits{}.window_bytes + flow_cost(max_body_bytes);
   std::size_t accepted_while_slow = 0;
-  for (int round = 0; round < 32; ++round) {
-    between.trickle(64 * 1024);
+  constexpr std::size_t round_bytes = std::size_t{64} << 10;
+  const auto cast_bytes = frame_header_bytes + say(kinds::echo, "0").view().size();
+  for (std::size_t round = 1; round <= 32; ++round) {
+    // When b is late with its credit, only heartbeats would be left to trickle: for two minutes.
+    for (; sent * cast_bytes < round * round_bytes; accepted_while_slow += send_what_fits())
+      await_room();
+    between.trickle(round_bytes);
     accepted_while_slow += send_what_fits();
     const auto stats = a.stats();
     CHECK(stats.connected);
@@ -354,10 +366,7 @@ TEST_CASE("a peer that reads slowly costs bounded memory, harms no other, and ge
   CHECK(peak_resident_bytes(b.process.pid()) < b_before + (std::uint64_t{16} << 20));
   between.open();
   // Not overtaken by a request either: when this is answered, all before it has been handled.
-  runtime::when_writable(self.operator->(), a.via, "b");
-  bool told = false;
-  self->receive([&](writable_atom, const std::string& node) { told = node == "b"; }, caf::after(patience) >> [] {});
-  CHECK(told);
+  await_room();
   CHECK(a.ask("counting") == std::to_string(sent));
   CHECK(a.stats().connects == 1);
 }
