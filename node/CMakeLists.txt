@@ -12,8 +12,8 @@ glocal_fuzzer(config_fuzz SOURCES config_fuzz.cpp LINKS glocal_config)
 
 # Services and VNF classes of a running cluster: what a file changes, and how a descriptor reads.
 glocal_library(glocal_catalogue
-  SOURCES catalogue/catalogue.cpp catalogue/descriptor_text.cpp
-  LINKS glocal_config glocal_model glocal_store nlohmann_json::nlohmann_json)
+  SOURCES catalogue/catalogue.cpp catalogue/descriptor_text.cpp catalogue/rule_trial.cpp
+  LINKS glocal_config glocal_model glocal_service_rules glocal_store nlohmann_json::nlohmann_json)
 glocal_test(catalogue_test SOURCES catalogue/catalogue_test.cpp LINKS glocal_catalogue)
 
 # What nodes prove themselves with: certificates, tokens.

@@ -323,12 +323,17 @@ inline constexpr std::size_t max_file_values = 500'000;
 /// NSH's service index starts at 255, yet a longer chain is a mistake.
 inline constexpr std::size_t max_chain_classes = 16;
 
+class config_report;
+/// Of a file in which nothing else was found.
+using further_check = void (*)(const cluster_config&, config_report&);
+
 /// Reads and checks a cluster file. On failure all the errors there are, in file order, never none.
 /// Cost: linear in the file, about 1 us per value.
-[[nodiscard]] expected<cluster_config, std::vector<diagnostic>> load_cluster_file(const std::string& path);
+[[nodiscard]] expected<cluster_config, std::vector<diagnostic>> load_cluster_file(const std::string& path,
+                                                                                  further_check further = nullptr);
 /// The same from memory; `file` is the name diagnostics carry, and relative paths in it start where `file` is.
-[[nodiscard]] expected<cluster_config, std::vector<diagnostic>> load_cluster(std::string_view text,
-                                                                             const std::string& file);
+[[nodiscard]] expected<cluster_config, std::vector<diagnostic>>
+load_cluster(std::string_view text, const std::string& file, further_check further = nullptr);
 
 // Device names on a node. Deterministic and at most 15 characters (IFNAMSIZ), whatever the names in the file.
 

@@ -266,7 +266,8 @@ private:
 
 } // namespace
 
-expected<cluster_config, std::vector<diagnostic>> load_cluster(std::string_view text, const std::string& file) {
+expected<cluster_config, std::vector<diagnostic>> load_cluster(std::string_view text, const std::string& file,
+                                                               further_check further) {
   const auto tree = parse_yaml(text, file);
   if (!tree)
     return unexpected{std::vector{tree.error()}};
@@ -275,12 +276,14 @@ expected<cluster_config, std::vector<diagnostic>> load_cluster(std::string_view 
   config.file = file;
   if (tree->root().what == yaml_value::kind::map)
     check_config(config, report);
+  if (further != nullptr && report.empty())
+    further(config, report);
   if (auto found = report.take(); !found.empty())
     return unexpected{std::move(found)};
   return config;
 }
 
-expected<cluster_config, std::vector<diagnostic>> load_cluster_file(const std::string& path) {
+expected<cluster_config, std::vector<diagnostic>> load_cluster_file(const std::string& path, further_check further) {
   const auto whole_file = [&](std::string message, std::string suggestion) {
     return unexpected{std::vector{diagnostic{path, 0, 0, std::move(message), std::move(suggestion)}}};
   };
@@ -291,7 +294,7 @@ expected<cluster_config, std::vector<diagnostic>> load_cluster_file(const std::s
   if (!stream.is_open() || stream.bad())
     return whole_file("cannot be read: " + std::string{std::strerror(errno)}, "check the path and your rights to it");
   text.resize(static_cast<std::size_t>(stream.gcount()));
-  return load_cluster(text, path);
+  return load_cluster(text, path, further);
 }
 
 } // namespace glocal::node

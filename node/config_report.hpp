@@ -28,6 +28,7 @@ public:
     return error(tree_.nearest(path), std::move(message), std::move(suggestion));
   }
 
+  [[nodiscard]] bool empty() const noexcept { return found_.empty(); }
   [[nodiscard]] bool full() const noexcept { return found_.size() >= max_diagnostics; }
   /// In file order.
   [[nodiscard]] std::vector<diagnostic> take();

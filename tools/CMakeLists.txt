@@ -15,7 +15,7 @@ add_executable(glocal
   glocal.cpp glocal_actor_trace.cpp glocal_actors.cpp glocal_answers.cpp glocal_backup.cpp glocal_catalogue.cpp glocal_catalogue_commands.cpp glocal_certs.cpp glocal_cluster.cpp glocal_doctor.cpp
   glocal_flows.cpp glocal_lisp_decode.cpp glocal_lisp_query.cpp glocal_lisp_show.cpp glocal_replay.cpp glocal_show.cpp glocal_store.cpp
   glocal_store_commands.cpp glocal_store_placement.cpp glocal_store_status.cpp glocal_trace.cpp glocal_traffic.cpp)
-target_link_libraries(glocal PRIVATE glocal_backup glocal_credentials glocal_launcher glocal_lisp_views glocal_replay_view glocal_views CLI11::CLI11
+target_link_libraries(glocal PRIVATE glocal_backup glocal_catalogue glocal_credentials glocal_launcher glocal_lisp_views glocal_replay_view glocal_views CLI11::CLI11
   nlohmann_json::nlohmann_json glocal_flags)
 target_compile_definitions(glocal PRIVATE GLOCAL_VERSION="${PROJECT_VERSION}")
 

@@ -1,5 +1,6 @@
 // check, up, down, exec: the commands that need the cluster file or the sandbox.
 
+#include "node/catalogue/rule_trial.hpp"
 #include "node/config_report.hpp"
 #include "node/credentials.hpp"
 #include "node/drivers/netns_driver.hpp"
@@ -179,7 +180,7 @@ found_cluster find_running(const std::string& name) {
 }
 
 int check(const std::string& file, const std::string& node, output format) {
-  auto config = node::load_cluster_file(file);
+  auto config = node::try_cluster_file(file);
   if (config && !node.empty()) {
     if (config->find_node(node) == nullptr) {
       complain(file + " has no node " + node::quoted(node) + "; " + node::suggest(node, names_of(*config), "nodes"));
@@ -215,7 +216,7 @@ int check(const std::string& file, const std::string& node, output format) {
 }
 
 int up(const up_options& options) {
-  const auto config = node::load_cluster_file(options.file);
+  const auto config = node::try_cluster_file(options.file);
   if (!config) {
     print(config.error());
     return invalid_config;

@@ -3,6 +3,7 @@
 #include "base/thread.hpp"
 #include "dataplane/switch/switch_rules.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace glocal::actors {
@@ -11,10 +12,17 @@ using namespace dataplane;
 
 namespace {
 
-/// Of some lists only tuning finds a forest that is within the classifier's bounds.
-auto build_soon(std::span<const rule> rules, const rules_to_compile& wanted) {
-  auto built = build_untuned_switch_rules(rules, wanted.abandoned);
-  return built ? built : build_switch_rules(rules, wanted.outdated, wanted.abandoned);
+expected<tenant_classifiers, std::string_view> classifiers_of(const std::vector<rule>& rules,
+                                                              const rules_to_compile& wanted) {
+  // No such service is accepted, but the catalogue may be older than the key.
+  if (wanted.key == flow_projection::three_tuple &&
+      std::ranges::any_of(rules, &rule_match::is_finer_than_three_tuple, &rule::match))
+    return unexpected{
+        std::string_view{"a service matches ports or ICMP types, and flows are 3-tuples; change it or delete it"}};
+  auto built = first_classifiers(rules, wanted.outdated, wanted.abandoned);
+  if (!built)
+    return unexpected{to_string(built.error().why)};
+  return std::move(*built);
 }
 
 const std::vector<rule> drops_all{{.match = {}, .action = static_cast<std::uint32_t>(rule_action::drop)}};
@@ -46,13 +54,12 @@ compiled_rules rule_compiler::compile(const rules_to_compile& wanted) {
       next.insert(*known);
       continue;
     }
-    const auto wide = rules_by_packet(rules);
-    auto built = build_soon(rules, wanted), by_packet = build_soon(wide, wanted);
+    auto built = classifiers_of(rules, wanted);
     if (wanted.abandoned.stop_requested())
       return {};
-    if (!built || !by_packet) {
+    if (!built) {
       refusal += (refusal.empty() ? "tenant " : "; tenant ") + std::to_string(tenant) + ": ";
-      refusal += to_string((built ? by_packet : built).error().what);
+      refusal += built.error();
       if (known != tenants_.end()) {
         next.insert(*known);
       } else if (!has_compiled_) {
@@ -64,7 +71,7 @@ compiled_rules rule_compiler::compile(const rules_to_compile& wanted) {
       continue;
     }
     const bool is_one_leaf = rules.size() <= forest_options{}.leaf_rules;
-    next[tenant] = {rules, std::move(*built), wide.empty() ? nullptr : std::move(*by_packet), is_one_leaf};
+    next[tenant] = {rules, std::move(built->rules), std::move(built->by_packet), is_one_leaf};
   }
   tenants_ = std::move(next);
   has_compiled_ = true;

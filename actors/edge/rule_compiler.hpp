@@ -7,7 +7,8 @@
 //
 // Messages: rules_to_compile and rules_to_tune, each answered with compiled_rules.
 
-#include "actors/edge/edge_view.hpp"
+#include "actors/edge/service_rules.hpp"
+#include "dataplane/wire/flow_projection.hpp"
 #include "runtime/observed.hpp"
 
 #include <caf/allowed_unsafe_message_type.hpp>
@@ -27,6 +28,8 @@ struct rules_to_compile {
   std::stop_token outdated;
   /// Nobody waits for the answer.
   std::stop_token abandoned{};
+  /// Of the edge's flows; always the same.
+  dataplane::flow_projection key = dataplane::flow_projection::five_tuple;
 };
 /// Those that were compiled last.
 struct rules_to_tune {

@@ -90,10 +90,15 @@ TEST_CASE("a service with another policy has the rules that it had, and they lea
 
 TEST_CASE_METHOD(compiling, "a tenant whose rules are refused holds up no other, and gets past no service") {
   rules_by_tenant all;
-  all[0].emplace_back().match.vlan = 4095;
+  const auto key = GENERATE(dataplane::flow_projection::five_tuple, dataplane::flow_projection::three_tuple);
+  auto& refused = all[0].emplace_back().match;
+  if (key == dataplane::flow_projection::five_tuple)
+    refused.vlan = 4095;
+  else
+    refused.destination_ports = {80, 80};
   all[1].resize(1);
   const auto in_force = [&] {
-    const auto answer = ask(rules_to_compile{std::make_shared<const rules_by_tenant>(all), {}});
+    const auto answer = ask(rules_to_compile{std::make_shared<const rules_by_tenant>(all), {}, {}, key});
     CHECK_THAT(answer.refusal, Catch::Contains("tenant 0"));
     REQUIRE(answer.order);
     CHECK(answer.order->by_tenant.back().tenant == 1);

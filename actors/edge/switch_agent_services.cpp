@@ -3,7 +3,6 @@
 #include "actors/edge/switch_agent.hpp"
 #include "base/log.hpp"
 
-#include <algorithm>
 #include <utility>
 
 namespace glocal::actors {
@@ -24,15 +23,6 @@ void switch_agent::bind(const bind_services& bindings) {
   }
   ask_for_flows();
   auto rules = compile_rules(bindings_);
-  // No such service is accepted, but the catalogue may be older than the key.
-  for (const auto& [tenant, its] : rules)
-    if (settings_.projection == flow_projection::three_tuple &&
-        std::ranges::any_of(its, &rule_match::is_finer_than_three_tuple, &rule::match)) {
-      compiled_rules none{
-          .refusal =
-              "a service of the catalogue matches ports or ICMP types, and flows are 3-tuples; change it or delete it"};
-      return take_rules(none);
-    }
   if (!rules_ || *rules_ != rules)
     set_rules(std::move(rules));
 }
@@ -43,7 +33,8 @@ void switch_agent::set_rules(rules_by_tenant rules) {
   std::exchange(rules_outdated_, {}).request_stop();
   const auto outdated = rules_outdated_.get_token();
   const auto ended = [](const caf::error&) {}; // and this ends with it
-  request(compiler_, caf::infinite, rules_to_compile{rules_, outdated, rules_abandoned_.get_token()})
+  request(compiler_, caf::infinite,
+          rules_to_compile{rules_, outdated, rules_abandoned_.get_token(), settings_.projection})
       .then(
           [this, outdated, ended](compiled_rules& first) {
             take_rules(first);

@@ -4,6 +4,7 @@
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
 #include "node/catalogue/descriptor_text.hpp"
+#include "node/catalogue/rule_trial.hpp"
 #include "node/config_catalogue.hpp"
 #include "node/yaml_reader.hpp"
 
@@ -141,6 +142,8 @@ changes_of(std::string_view text, const std::string& file, const cluster_config&
   if (!is_cluster_file)
     settle_affinities(wanted, own_services, with_affinity);
   check_catalogue(wanted, report, own_classes, own_services);
+  if (report.empty())
+    try_rules(wanted, report, own_services);
   if (auto found = report.take(); !found.empty())
     return unexpected{std::move(found)};
 

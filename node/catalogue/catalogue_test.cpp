@@ -197,3 +197,24 @@ TEST_CASE("a descriptor reads back as it was written") {
   INFO(to_yaml(first.services.at(0)));
   CHECK(it.apply(to_yaml(first.services.at(0))).empty());
 }
+
+TEST_CASE("matches that edges would refuse are not applied, be it only together with those in the catalogue") {
+  const auto overlapping = [](const std::string& name, int first, int count, int tenant = 0) {
+    auto out = "  - name: " + name + "\n    tenant: " + std::to_string(tenant) + "\n    chain: [" +
+               (tenant == 0 ? "firewall" : "theirs") + "]\n    match:\n";
+    for (int port = first; port < first + count; ++port)
+      out += "      - {source: 10.1.0.0/24, destination: 10.2.0.0/24, protocol: tcp, destination_ports: " +
+             std::to_string(port) + "-" + std::to_string(port + 40'000) + "}\n";
+    return out;
+  };
+  shelf it;
+  it.add_instance("1", "firewall");
+  it.add_instance("2", "theirs");
+  it.apply(firewall + "  - {name: theirs, setup: ['true'], tenants: [1]}\n");
+  CHECK_THAT(it.errors(web + overlapping("many", 1000, 200)).at(0),
+             Catch::StartsWith("it.yaml:9:") && Catch::Contains("edges would refuse the matches of tenant 0: "));
+  it.apply("services:\n" + overlapping("former", 1000, 100));
+  CHECK_THAT(it.errors("services:\n" + overlapping("more", 1100, 100)).at(0), Catch::Contains("service 'former'"));
+  CHECK(it.errors("services:\n" + overlapping("more", 1100, 100, 1)).empty());
+  CHECK(it.errors("services:\n" + overlapping("former", 1100, 100)).empty());
+}

@@ -97,17 +97,21 @@ class ReplayTest(unittest.TestCase):
         self.assertEqual(done["packets"][0]["key"], "tcp 10.1.0.7:51514 > 203.0.113.9:80")
 
     def with_matches(self, matches):
-        """Of one more service."""
+        """A cluster file with one more service."""
         file = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "cluster.yaml")
         service = f"  - {{name: odd, match: {json.dumps(matches)}, chain: [firewall]}}\n"
         file.write_text(pathlib.Path(FIGURE3).read_text().replace("\nservices:\n", "\nservices:\n" + service))
-        return replay(CAPTURE, config=file)
+        return file
 
     def test_a_vlan_that_no_classifier_takes_is_refused(self):
-        self.assertIn(b"0 to 4094", self.with_matches([{"vlan": 4095}]).stderr)
+        self.assertIn(b"0 to 4094", replay(CAPTURE, config=self.with_matches([{"vlan": 4095}])).stderr)
 
     def test_rules_that_are_beyond_the_classifier_let_nothing_past(self):
-        done = self.with_matches([{"protocol": "udp", "destination_ports": f"{1000 + i}-{40000 + i}"} for i in range(200)])
+        file = self.with_matches([{"protocol": "udp", "destination_ports": f"{1000 + i}-{40000 + i}"} for i in range(200)])
+        checked = subprocess.run([GLOCAL, "check", file], capture_output=True, timeout=120)
+        self.assertEqual(checked.returncode, 3)
+        self.assertIn(b"edges would refuse the matches of tenant 0", checked.stderr)
+        done = replay(CAPTURE, config=file)
         self.assertIn(b"refused: tenant 0", done.stderr)
         self.assertIn(b"policy_drop", done.stdout)
         self.assertNotIn(b"forwarded", done.stdout)
