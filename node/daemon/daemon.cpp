@@ -222,7 +222,9 @@ expected<void, std::string> daemon::parts::start() {
     const auto records = options.run_dir / (self.name + ".vnfs");
     drivers = std::make_shared<vnf_drivers>(config, records);
     tags = std::make_shared<actors::path_tags>(records / "tags");
-    if (auto taken = drivers->take_over(); !taken)
+    auto taken = drivers->take_over();
+    stops_instances = drivers->surviving_devices().empty(); // a start that fails leaves them to the next one
+    if (!taken)
       return taken;
   }
 
@@ -541,6 +543,7 @@ expected<std::unique_ptr<daemon>, std::string> daemon::start(const cluster_confi
   auto made = std::make_unique<parts>(config, *config.find_node(name), options);
   if (auto started = made->start(); !started)
     return unexpected{started.error()};
+  made->stops_instances = true;
   made->top->attach_functor([on_failure = std::move(on_failure)](const caf::error& reason) {
     // Asked to end by ~parts: no failure.
     if (reason != caf::exit_reason::user_shutdown)

@@ -124,6 +124,20 @@ def upgrade(report, name, program):
     report.check(status_by_node()[name]["pid"] == pid, f"{name} is upgraded in its process", pid)
 
 
+def fail_a_start(name):
+    """Kills the edge, whose next process finds no place for its socket. Then starts it by hand."""
+    pid = status_by_node()[name]["pid"]
+    words = in_host(name, "cat", f"/proc/{pid}/cmdline").stdout.split("\0")[:-1]
+    socket, log = (pathlib.Path(run_directory(), CLUSTER, name + ending) for ending in (".sock", ".log"))
+    socket.unlink()
+    (socket / "in the way").mkdir(parents=True)
+    in_host(name, "kill", "-KILL", pid)
+    eventually(lambda: "leaving it ended" in log.read_text(), f"{name} does not start", 60)
+    shutil.rmtree(socket)
+    in_host(name, "sh", "-c", f'setsid -f "$@" </dev/null >>{log} 2>&1', "sh", *words)
+    back_after(name, pid)
+
+
 def run(report, directory):
     web = WebSites(directory)
     program = pathlib.Path(shutil.copy(GLOCAL.with_name("glocald"), directory.resolve()))
@@ -159,6 +173,8 @@ def run(report, directory):
             check_warm(name)
         upgrade(report, "dc1", program)
         check_warm("dc1")
+        fail_a_start("dc1")
+        report.check(fetches(), "instances outlive a start that fails", "the firewall knows the connection")
         for name in (DECIDER, "inet-edge"):
             in_host(name, "ip", "link", "set", "mgmt0", "down")
             glocal("actors", "kill", f"edge/{name}/switch", "--node", name)
