@@ -106,6 +106,8 @@ public:
     /// Of `answer`, when it could not be cut.
     std::size_t uncut_bytes = 0;
     bool may_have_happened = false, overflowed = false, is_over = false;
+    /// Of this attempt: its request has begun to leave.
+    bool is_sent = false;
     stream_id id = 0;
     worker* owner = nullptr;
     CURL* easy = nullptr;
@@ -277,6 +279,11 @@ private:
     }
   }
 
+  /// libcurl would send a request again, and not say so, when a connection that it has used before ends unanswered.
+  static int before_sending(void* user, char*, char*, int, int) {
+    return std::exchange(static_cast<transfer*>(user)->is_sent, true) ? CURL_PREREQFUNC_ABORT : CURL_PREREQFUNC_OK;
+  }
+
   void attempt(transfer& each) {
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(each.deadline - clock::now());
     if (!each.is_stream() && left <= 0ms)
@@ -288,7 +295,7 @@ private:
       each.body = each.source();
     each.answer.clear();
     each.uncut_bytes = 0;
-    each.overflowed = false;
+    each.overflowed = each.is_sent = false;
     each.denial.clear();
     each.headers = each.asks_for_token() ? headers_with({}) : headers_;
     each.endpoint = preferred_;
@@ -309,6 +316,8 @@ private:
     ::curl_easy_setopt(easy, CURLOPT_POSTFIELDS, each.body.c_str());
     ::curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS, static_cast<long>(settings_.attempt_timeout.count()));
     ::curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, static_cast<long>(limit.count()));
+    ::curl_easy_setopt(easy, CURLOPT_PREREQFUNCTION, &worker::before_sending);
+    ::curl_easy_setopt(easy, CURLOPT_PREREQDATA, &each);
     ::curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, &worker::receive);
     ::curl_easy_setopt(easy, CURLOPT_WRITEDATA, &each);
     ::curl_multi_add_handle(multi_, easy);
@@ -320,15 +329,15 @@ private:
     if (at == transfers_.end())
       return;
     long status = 0;
-    curl_off_t sent_after = 0;
     ::curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
-    ::curl_easy_getinfo(easy, CURLINFO_PRETRANSFER_TIME_T, &sent_after);
     detach(*at);
     if (status != 200 && !at->asks_for_token() && etcd::is_denial(at->answer))
       at->denial = at->answer;
     const bool answers = result == CURLE_OK && status < (at->takes_refusals ? 500 : 400);
     if (!at->denial.empty())
       on_denial(*at);
+    else if (result == CURLE_ABORTED_BY_CALLBACK)
+      warn(at->endpoint, "the connection ended without an answer");
     else if (!answers && !at->overflowed && !(at->is_stream() && status == 200))
       warn(at->endpoint,
            result == CURLE_OK ? "HTTP status " + std::to_string(status) + ": " + at->answer : at->failure.data());
@@ -340,7 +349,7 @@ private:
       if (answers)
         warn(at->endpoint, "its answers are refused: they can't be read, or are of another etcd cluster than the first "
                            "that answered. If etcd was made anew, reload this node");
-      at->may_have_happened |= sent_after > 0;
+      at->may_have_happened |= at->is_sent;
     }
     if (at->has_twin) {
       at->is_over = true;
