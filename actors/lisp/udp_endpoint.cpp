@@ -246,6 +246,7 @@ void udp_endpoint::send(const datagram_batch& messages) {
   std::array<control_room, burst_datagrams> control;
   /// How many datagrams there are up to the end of each.
   std::array<std::size_t, burst_datagrams> ends;
+  bool takes_segments = true;
   for (std::size_t begin = 0; begin < messages.size();) {
     const auto* from = socket_for(messages[begin]);
     if (from == nullptr) {
@@ -264,7 +265,7 @@ void udp_endpoint::send(const datagram_batch& messages) {
         return other.payload.size() == one.payload.size() && other.remote == one.remote && other.local == one.local;
       };
       const auto size = one.payload.size();
-      const auto together = takes_segments_.load(std::memory_order_relaxed) && size > 0 && size <= max_segment_bytes
+      const auto together = takes_segments && size > 0 && size <= max_segment_bytes
                                 ? std::min(most, count + max_segments_bytes / size)
                                 : count + 1;
       auto end = count + 1;
@@ -289,9 +290,10 @@ void udp_endpoint::send(const datagram_batch& messages) {
     const auto sent = ::sendmmsg(from->fd, headers.data(), static_cast<unsigned>(packets), MSG_DONTWAIT);
     if (sent > 0) {
       begin += ends[static_cast<std::size_t>(sent) - 1];
-    } else if (ends[0] > 1 && (errno == EIO || errno == EINVAL)) {
-      // A device without checksums of its own, a narrow way or an old kernel: from now on each goes alone.
-      takes_segments_ = false;
+    } else if (ends[0] > 1 && (errno == EIO || errno == EINVAL || errno == EMSGSIZE)) {
+      // A device without checksums of its own, a narrow way, an old kernel, or port 0, which anybody can ask
+      // from: so only the rest of these go alone.
+      takes_segments = false;
     } else {
       // The first can't be sent: its receiver is not reachable, or the kernel's buffer is full.
       unsent_.fetch_add(ends[0], std::memory_order_relaxed);

@@ -57,8 +57,6 @@ private:
   std::shared_ptr<datagram_handler> handler_;
   std::atomic<bool> stopping_{false};
   std::atomic<std::uint64_t> unsent_{0};
-  /// Whether the kernel takes several datagrams as one; false once it did not.
-  std::atomic<bool> takes_segments_{true};
   std::thread thread_;
 };
 

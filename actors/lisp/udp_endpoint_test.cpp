@@ -1,8 +1,13 @@
 #include "actors/lisp/udp_endpoint.hpp"
 
+#include "base/descriptor.hpp"
+#include "base/socket_address.hpp"
+
 #include <catch2/catch.hpp>
 
 #include <condition_variable>
+
+#include <netinet/udp.h>
 
 namespace glocal::lisp {
 namespace {
@@ -71,6 +76,26 @@ TEST_CASE("datagrams come with both addresses, and answers leave from the addres
     CHECK(client_box->datagrams[0].payload == text("welcome"));
     CHECK(client_box->datagrams[0].remote == peer{address, (*server)->port()});
   }
+}
+
+TEST_CASE("answers to port 0 do not make later ones go alone") {
+  const auto here = parse_ip("127.0.0.1").value();
+  const auto server = udp_endpoint::open({here}, 0);
+  REQUIRE(server);
+  const descriptor asker{::socket(AF_INET, SOCK_DGRAM, 0)};
+  socket_address name{here, 0};
+  const int on = 1; // what left as one comes as one
+  REQUIRE(::setsockopt(asker.get(), SOL_UDP, UDP_GRO, &on, sizeof on) == 0);
+  REQUIRE(::bind(asker.get(), name.get(), name.size) == 0);
+  REQUIRE(::getsockname(asker.get(), name.get(), &name.size) == 0);
+  for (const auto port : {std::uint16_t{0}, port_in(name.get())}) {
+    datagram_batch two;
+    for (const auto* said : {"aa", "bb"})
+      two.add(datagram{{here, port}, here, text(said)});
+    (*server)->send(two);
+  }
+  std::array<char, 8> room{};
+  CHECK(::recv(asker.get(), room.data(), room.size(), 0) == 4);
 }
 
 TEST_CASE("an address that is not this machine's is said") {
