@@ -5,6 +5,7 @@
 #include <array>
 #include <bit>
 #include <cmath>
+#include <numeric>
 
 namespace glocal::policy {
 namespace {
@@ -59,18 +60,25 @@ private:
 class round_robin final : public pricing {
 public:
   std::unique_ptr<pricing> clone() const override { return std::make_unique<round_robin>(*this); }
+  /// A digest is in the order of load, which each choice changes.
+  void refreshed(std::size_t index, const layer& of) override {
+    const auto order = std::span{by_name_[index]}.first(of.size());
+    std::iota(order.begin(), order.end(), std::uint8_t{0});
+    std::ranges::sort(order, {}, [&](std::uint8_t i) { return std::string_view{of.names()[i]}; });
+  }
   std::uint64_t offer(std::size_t index, const layer& of, const flow_request&, random_source& random,
                       layer_costs& costs) noexcept override {
     auto& turn = turns_[index];
     // Edges that start together must not go round together.
     if (turn == unset)
       turn = random.below(static_cast<std::uint32_t>(of.size()));
-    return offer_only(turn++ % of.size(), of, costs);
+    return offer_only(by_name_[index][turn++ % of.size()], of, costs);
   }
   std::string reason() const override { return "the next in turn of each class"; }
 
 private:
   static constexpr std::uint64_t unset = ~std::uint64_t{0};
+  std::array<std::array<std::uint8_t, layer_width>, max_layers> by_name_{};
   std::array<std::uint64_t, max_layers> turns_ = [] {
     std::array<std::uint64_t, max_layers> out{};
     out.fill(unset);

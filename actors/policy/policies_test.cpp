@@ -227,3 +227,13 @@ TEST_CASE("names of policies are read back") {
   CHECK(!parse_kind("least_loaded"));
   CHECK(name(static_cast<kind>(99)) == "?");
 }
+
+TEST_CASE("round robin keeps its turns when a digest has another order") {
+  chain_planner planner{kind::round_robin, {"fw"}, "edge", 7};
+  auto published = many(2);
+  planner.update("fw", published);
+  const auto first = choose(planner);
+  std::ranges::reverse(published);
+  planner.update("fw", published);
+  CHECK(choose(planner) != first);
+}
