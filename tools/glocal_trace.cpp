@@ -27,6 +27,8 @@ using nlohmann::json;
 constexpr auto poll_interval = 200ms;
 /// A packet is taken to be at its end when all nodes, asked so long after its last step came, have no other.
 constexpr auto settle_time = 450ms;
+/// So long an edge remembers what went into a function.
+constexpr auto function_time = 2s;
 /// Of one answer; a node gives no more.
 constexpr std::size_t page_steps = 1000;
 /// A switch that ends a trace by time needs no more.
@@ -263,13 +265,17 @@ private:
            std::any_of(steps.begin(), steps.end(), [](const json& step) { return at(step, {"what"}) == "dropped"; });
   }
 
+  static bool may_go_on(const json& traced, clock::duration silence) {
+    const auto& result = at(traced, {"outcome", "result"});
+    return result == "held" || result == "waiting" || (result == "in function" && silence < function_time);
+  }
+
   /// Prints packets that are at their end, the first met first. @return packets printed so far.
   std::size_t settle(bool all) {
     std::vector<json> ready;
     for (auto& [trace, packet] : seen_) {
       if (packet.is_printed || !counts(packet.steps) || (!all && read_until_ - packet.last < settle_time))
         continue;
-      packet.is_printed = true;
       auto steps = packet.steps;
       for (auto& step : steps) {
         // One kernel, one monotonic clock; else the wall clock has to do.
@@ -279,7 +285,10 @@ private:
         step.erase("to_wall_ns");
       }
       for (auto& one : traced_packets(steps))
-        ready.push_back(std::move(one));
+        if (all || !may_go_on(one, read_until_ - packet.last)) {
+          packet.is_printed = true;
+          ready.push_back(std::move(one));
+        }
     }
     std::stable_sort(ready.begin(), ready.end(), [](const json& a, const json& b) {
       return a["steps"][0]["t_ns"].get<std::int64_t>() < b["steps"][0]["t_ns"].get<std::int64_t>();

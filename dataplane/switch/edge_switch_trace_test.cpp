@@ -267,6 +267,13 @@ TEST_CASE("a filter says which packets a session is about") {
         "udp 10.1.0.7:5000 > 203.0.113.9:53"}},
       {"a service", tcp_80, false, {"tcp 10.1.0.7:51514 > 203.0.113.9:80"}},
       {"both directions", tcp_80, true, {"tcp 10.1.0.7:51514 > 203.0.113.9:80", "tcp 10.1.0.7:80 > 203.0.113.9:999"}},
+      {"flags, in both directions",
+       [](trace_filter& filter) {
+         filter.match.protocol = ip_protocol::tcp;
+         filter.match.tcp_flags_mask = filter.match.tcp_flags_value = tcp_flag::rst;
+       },
+       true,
+       {}},
       {"a prefix", [](trace_filter& filter) { filter.match.source = parse_prefix("10.2.0.0/16").value(); }, false, {}},
       {"a port", [](trace_filter& filter) { filter.match.in_port = 3; }, false, {}},
       {"a tenant", [](trace_filter& filter) { filter.tenant = 1; }, false, {}},

@@ -175,6 +175,8 @@ expected<void, submit_error> lcore_group::submit_to_all(command&& order) {
   // Nobody else fills the rings: where there is room now there will be.
   if (!std::ranges::all_of(channels_, [](const auto& each) { return each->has_room(); }))
     return unexpected{submit_error::busy};
+  if (const auto* trace = std::get_if<start_trace>(&order))
+    latest_session_ = trace->session.id;
   for (std::size_t i = size(); i-- > 0;) {
     auto part = i > 0 ? command{order} : std::move(order); // NOLINT(bugprone-use-after-move): 0 is last
     if (auto* trace = std::get_if<start_trace>(&part))
@@ -221,7 +223,8 @@ bool lcore_group::is_news(trace_record& record, std::size_t lcore) {
     return true;
   if (std::exchange(ended_session_, record.value) == record.value)
     return false;
-  (void)submit_to_all(stop_trace{});
+  if (record.value == latest_session_) // else another has taken its place
+    (void)submit_to_all(stop_trace{});
   return true;
 }
 

@@ -54,6 +54,8 @@ private:
   std::vector<std::uint64_t> barriers_;
   /// The trace session whose end was told, so that it is told once.
   std::uint64_t ended_session_ = 0;
+  /// The one that was started last.
+  std::uint64_t latest_session_ = 0;
   mutable std::mutex summing_;
   const std::unique_ptr<sums> sums_;
 };

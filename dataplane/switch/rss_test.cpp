@@ -370,3 +370,16 @@ TEST_CASE("lcores on threads are one switch: each flow is asked about once, wher
   for (std::size_t i = 0; i < count; ++i)
     CHECK(edge.border.channel(i).statistics().flows_installed.value() > connections / 4);
 }
+
+TEST_CASE("a trace that takes another's place goes on") {
+  lcore_bench edge{2};
+  trace_session session;
+  session.until_ns = edge.now_ns + 60'000'000'000;
+  for (session.id = 1; session.id <= 2; ++session.id)
+    edge.order(start_trace{session});
+  std::array<trace_record, 8> ends;
+  REQUIRE(edge.border.poll_traces(ends) == 1);
+  CHECK(ends[0].value == 1);
+  edge.run();
+  CHECK(edge.border.poll_traces(ends) == 0);
+}

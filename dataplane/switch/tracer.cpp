@@ -94,7 +94,14 @@ bool tracer::wants(const parsed_packet& parsed, port_id in_port, std::uint32_t t
   if (!parsed.is_ip()) // of ARP only what is dropped can be of interest, to who wants all
     return session_.drops_only && filter.match == rule_match{};
   const auto fields = make_packet_fields(parsed, in_port);
-  return matches(filter.match, fields) || (filter.both_directions && matches(filter.match.mirrored(), fields));
+  if (matches(filter.match, fields))
+    return true;
+  if (!filter.both_directions)
+    return false;
+  auto back = filter.match.mirrored();
+  back.tcp_flags_mask = filter.match.tcp_flags_mask;
+  back.tcp_flags_value = filter.match.tcp_flags_value;
+  return matches(back, fields);
 }
 
 /// A bucket of tokens.
