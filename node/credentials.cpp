@@ -148,6 +148,12 @@ std::vector<file_problem> problems_of_files(const cluster_config& config, const 
       out.push_back(std::move(token.error()));
   if (config.speaks_to_etcd(*config.find_node(node)))
     std::ranges::move(problems_of_files(config.store.etcd_access), std::back_inserter(out));
+  if (config.find_node(node)->has(role::lisp))
+    for (const auto& site : config.lisp.sites)
+      for (const auto& key : site.keys)
+        if (!key.secret_file.empty())
+          if (auto secret = read_secret_line(key.secret_file); !secret)
+            out.push_back(std::move(secret.error()));
   return out;
 }
 

@@ -1,7 +1,10 @@
 // glocal: the command line. Parses, dispatches, nothing else.
 
 #include "tools/glocal_catalogue.hpp"
+#include "tools/glocal_clusters.hpp"
 #include "tools/glocal_options.hpp"
+
+#include <nlohmann/json.hpp>
 
 #include <atomic>
 #include <csignal>
@@ -32,6 +35,9 @@ void watch_signals() {
 
 int main(int argc, char** argv) {
   using namespace glocal::cli;
+  // Debian has nft, ethtool and sysctl where only root looks.
+  if (const char* path = std::getenv("PATH"); path != nullptr && *path != '\0')
+    ::setenv("PATH", (std::string{path} + ":/usr/sbin:/sbin").c_str(), 1);
   CLI::App app{"glocal: runs and shows clusters of decentralised NFV on this machine.", "glocal"};
   app.set_version_flag("--version", GLOCAL_VERSION);
   app.require_subcommand(1);
@@ -441,6 +447,10 @@ int main(int argc, char** argv) {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& wrong) {
     return app.exit(wrong) == 0 ? done : usage;
+  } catch (const nlohmann::json::type_error& wrong) {
+    constexpr int no_utf8 = 316; // of a request that is made of the arguments
+    complain(wrong.id == no_utf8 ? "an argument is not in UTF-8" : wrong.what());
+    return wrong.id == no_utf8 ? usage : failed;
   }
   return result;
 }

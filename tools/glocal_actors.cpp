@@ -247,7 +247,13 @@ int log_level(const view_options& view, const std::string& node, const std::stri
     std::cout << dump({{"nodes", shown}}, false);
   else
     std::cout << out.text();
-  return code_of(answers);
+  auto code = code_of(answers);
+  for (const auto& one : answers)
+    if (one.status != 0) {
+      complain("node " + one.node + ": " + one.error);
+      code = std::ranges::any_of(answers, &answer::is_given) ? partial : failed;
+    }
+  return code;
 }
 
 } // namespace glocal::cli

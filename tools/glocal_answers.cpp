@@ -204,6 +204,7 @@ int repeated(const view_options& options, const std::function<int(const node::cl
     // What was asked for is not there; a node that does not answer now may answer the next time.
     if (const auto code = once(*found.state); code == no_match || code == usage)
       return code;
+    std::cout.flush();
     const auto next = std::chrono::steady_clock::now() + watch_interval;
     while (!was_interrupted() && std::chrono::steady_clock::now() < next)
       std::this_thread::sleep_for(50ms);

@@ -1,6 +1,7 @@
 // glocal service and vnf: what they ask of the nodes, and how the answers read.
 #include "tools/glocal_catalogue.hpp"
 
+#include "base/escape.hpp"
 #include "node/config.hpp"
 #include "tools/glocal_answers.hpp"
 #include "tools/glocal_clusters.hpp"
@@ -8,6 +9,7 @@
 
 #include <cerrno>
 #include <chrono>
+#include <cstdio>
 #include <cstring>
 #include <fstream>
 #include <iostream>
@@ -156,28 +158,52 @@ int order(const instance_options& options, const std::string& target, json body,
   return code;
 }
 
+/// @error what is wrong with the file.
+expected<std::string, std::string> descriptors_in(const std::string& file) {
+  std::ifstream named;
+  if (file != "-")
+    named.open(file, std::ios::binary);
+  auto& stream = file == "-" ? std::cin : named;
+  std::string text(node::max_file_bytes + 1, '\0');
+  if (!stream || stream.read(text.data(), std::ssize(text)).bad() || std::ferror(stdin) != 0)
+    return unexpected{"cannot be read: " + std::string{std::strerror(errno)}};
+  text.resize(static_cast<std::size_t>(stream.gcount()));
+  if (text.size() > node::max_file_bytes)
+    return unexpected{"has more than " + std::to_string(node::max_file_bytes >> 20) + " MiB; divide it"};
+  if (!is_utf8(text))
+    return unexpected{std::string{"is not in UTF-8; convert it, as with iconv"}};
+  return text;
+}
+
 } // namespace
 
 int catalogue_apply(const catalogue_options& options) {
-  std::string text;
-  if (options.file == "-") {
-    text.assign(std::istreambuf_iterator<char>{std::cin}, {});
-  } else {
-    std::ifstream stream{options.file, std::ios::binary};
-    text.assign(std::istreambuf_iterator<char>{stream}, {});
-    if (!stream.is_open() || stream.bad()) {
-      complain(options.file + ": cannot be read: " + std::strerror(errno));
-      return invalid_config;
-    }
+  const auto name = options.file == "-" ? "(standard input)" : options.file;
+  const auto text = descriptors_in(options.file);
+  if (!text) {
+    complain(name + ": " + text.error());
+    return invalid_config;
   }
-  return send_change(options, "catalogue/apply",
-                     {{"text", text}, {"file", options.file == "-" ? "(standard input)" : options.file}});
+  return send_change(options, "catalogue/apply", {{"text", *text}, {"file", name}});
 }
 
 int catalogue_rollback(const catalogue_options& options) {
   json body{{"kind", options.kind}, {"name", options.name}};
-  if (options.version)
+  if (options.version) {
     body["to"] = *options.version;
+  } else if (!options.dry_run) {
+    // By its number, as a request may be repeated: "the one before", said twice, is the one that was to be left.
+    int code = done;
+    body["dry_run"] = true;
+    const auto plan = ask(options.how, "catalogue/rollback", body, code);
+    if (!plan)
+      return code;
+    for (const auto& change : list(at(*plan, {"changes"}))) {
+      const bool was_removed = at(change, {"from"}) == 0u;
+      if (const auto& next = at(change, {was_removed ? "to" : "from"}); next.is_number_unsigned())
+        body["to"] = next.get<std::uint32_t>() - 1;
+    }
+  }
   return send_change(options, "catalogue/rollback", std::move(body));
 }
 

@@ -107,6 +107,12 @@ class CertsTest(unittest.TestCase):
         for command in ("init", "issue", "show"):
             self.assertIn(f"Examples:\n  glocal certs {command}", self.glocal("certs", command, "--help").stdout)
 
+    def test_the_keys_of_lisp_sites_are_looked_at(self):
+        sites = "lisp: {sites: [{name: a, prefixes: [192.168.0.0/16], keys: [{secret_file: a.key}]}]}\n"
+        (self.directory / "lab.yaml").write_text(CLUSTER.replace("[edge]", "[edge, lisp]") + sites)
+        self.make_all()
+        self.assertIn("a.key: error: cannot be read", self.glocal("check", "--node", "east", "lab.yaml", expect=3).stderr)
+
     def test_openssl_agrees(self):
         if shutil.which("openssl") is None:
             self.skipTest("openssl is not installed")

@@ -374,6 +374,12 @@ except TimeoutError: print("nothing")
         self.run_dir.rmdir()
         self.assert_nothing_left()
 
+    def test_tools_are_found_where_only_root_looks(self):
+        self.environment["PATH"] = "/usr/local/bin:/usr/bin:/bin"
+        self.up()
+        self.glocal("down")
+        self.assert_nothing_left()
+
     def test_files_of_others_in_the_clusters_directory_stay(self):
         (self.run_dir / "figure3").mkdir(parents=True)
         for path in (self.run_dir, self.run_dir / "figure3"):

@@ -8,6 +8,7 @@ import ipaddress
 import json
 import os
 import pathlib
+import select
 import subprocess
 import tempfile
 import threading
@@ -44,7 +45,7 @@ class Node(http.server.BaseHTTPRequestHandler):
             self.turn = nodes.asked[self.node, self.page]
             nodes.asked[self.node, self.page] += 1
             nodes.changed.notify_all()
-        self.send_response(200)
+        self.send_response(nodes.status(self))
         self.end_headers()
         self.wfile.write(json.dumps(nodes.answer(self)).encode())
 
@@ -68,6 +69,7 @@ class Nodes(http.server.ThreadingHTTPServer):
     def __init__(self):
         super().__init__(("0.0.0.0", 0), Node)
         self.changed, self.asked = threading.Condition(), collections.Counter()
+        self.status = lambda asked: 200
 
 
 def step(node, session=SESSION):
@@ -164,6 +166,46 @@ class ManyNodes(unittest.TestCase):
 
         self.assertEqual(found(wanted), [{"tuple": wanted, "tenant": tenant} for tenant in tenants])
         self.assertEqual(found(wanted.removesuffix(":80")), [{"tuple": wanted, "tenant": "of the whole table"}])
+
+    def test_a_rollback_that_is_repeated_does_not_undo_itself(self):
+        versions = ["good", "bad"]
+
+        def status(asked):
+            if asked.page != "catalogue/rollback" or asked.body["dry_run"]:
+                return 200
+            versions.append(versions[asked.body.get("to", len(versions) - 1) - 1])
+            return 503 if len(versions) == 3 else 200
+
+        self.nodes.status = status
+        self.glocal(lambda asked: {"changes": [{"from": len(versions), "to": len(versions) + 1}]}, "service", "rollback", "web", "--timeout", "60")
+        self.assertEqual(versions, ["good", "bad", "good", "good"])
+
+    def test_descriptors_that_are_no_text_are_refused(self):
+        (self.directory / "latin.yaml").write_bytes(b"# caf\xe9\nservices: []\n")
+        for file in (self.directory, self.directory / "latin.yaml", "/dev/zero"):
+            self.glocal(usual, "service", "apply", file, expect=3)
+
+    def test_an_argument_that_is_no_text_is_refused(self):
+        self.glocal(usual, "service", "rm", b"caf\xe9", expect=2)
+
+    def test_a_log_level_that_is_refused_is_no_success(self):
+        self.nodes.status = lambda asked: 403 if asked.node == FIRST else 200
+        self.glocal(usual, "log", "debug", "--node", FIRST, expect=1)
+        self.glocal(usual, "log", "debug", expect=7)
+
+    def test_a_watched_list_reaches_a_pipe_at_once(self):
+        self.nodes.answer = lambda asked: {"subscribers": []}
+        with subprocess.Popen([GLOCAL, "lisp", "subscribers", "--watch", "-o", "json", "--cluster", self.directory / "cluster.yaml"],
+                              stdout=subprocess.PIPE, env=os.environ | {"GLOCAL_RUN_DIR": str(self.directory / "run")}) as watch:
+            readable = select.select([watch.stdout], [], [], PATIENCE_S)[0]
+            watch.terminate()
+        self.assertTrue(readable)
+
+    def test_a_packet_that_waits_is_traced_to_its_end(self):
+        steps = {turn: [step(FIRST) | {"who": "lcore", "what": what, "at_ns": turn}] for turn, what in ((1, "held"), (8, "dropped"))}
+        found = self.glocal(lambda asked: usual(asked, steps.get(asked.turn, []) if asked.node == FIRST else []),
+                            "trace", "--live", "any", "--count", "1", "--for", "200", "-o", "json")
+        self.assertEqual(json.loads(found)["packets"][0]["outcome"]["result"], "dropped")
 
 
 if __name__ == "__main__":
