@@ -67,7 +67,7 @@ std::vector<actor_record> observatory::snapshot() const {
       record.last_error = cell->last_error;
     record.state = cell->state;
     if (cell->state_at != std::chrono::steady_clock::time_point{})
-      record.state_age = now - cell->state_at;
+      record.state_age = std::max(now - cell->state_at, std::chrono::steady_clock::duration::zero());
   }
   return out;
 }

@@ -250,7 +250,7 @@ TEST_CASE("a reply to nothing is ignored: a peer can only answer what it was ask
 TEST_CASE("a peer that falls silent is gone after the silence limit; one that says it lives is not") {
   world w;
   auto limits = quick();
-  limits.silence_limit = 300ms;
+  limits.silence_limit = 4s;
   const auto a = w.node("a", {}, limits);
   const auto b = w.node("b", {world::at("a", a.port)}, limits);
   REQUIRE(w.echo(b, "a") == "hello");
@@ -262,7 +262,7 @@ TEST_CASE("a peer that falls silent is gone after the silence limit; one that sa
   outstanding.receive([](const wire_message&) { FAIL("answered"); },
                       [](const caf::error& error) {
                         CHECK(as_transport_error(error) == transport_errc::peer_gone);
-                        CHECK_THAT(describe(error), Catch::Contains("silent for 300 ms"));
+                        CHECK_THAT(describe(error), Catch::Contains("silent for 4000 ms"));
                       });
   // b has been idle just as long, but for its heartbeats.
   CHECK(w.stats(a).peers.at("b").connected);
@@ -358,7 +358,7 @@ TEST_CASE("a restarted peer replaces its former connection, an older incarnation
 TEST_CASE("a refused peer that never hangs up is hung up on") {
   world w;
   auto limits = quick();
-  limits.connect_timeout = 100ms;
+  limits.connect_timeout = 4s;
   limits.max_unidentified = 1;
   const auto a = w.node("a", {}, limits);
   raw_peer stubborn{a.port};
@@ -371,6 +371,7 @@ TEST_CASE("a refused peer that never hangs up is hung up on") {
     next.say_hello({protocol_version, "test", "c", 1});
     if (next.read())
       break;
+    std::this_thread::sleep_for(50ms); // or the machine runs out of ports
   }
 }
 

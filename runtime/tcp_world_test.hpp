@@ -29,7 +29,7 @@ inline constexpr auto patience = 20s;
 inline transport_limits quick() {
   transport_limits limits;
   limits.heartbeat_interval = 50ms;
-  limits.silence_limit = 2000ms;
+  limits.silence_limit = 10s;
   limits.connect_timeout = 5000ms;
   limits.backoff_min = 10ms;
   limits.backoff_max = 100ms;

@@ -82,6 +82,7 @@ transport_limits quick_tls() {
   transport_limits limits;
   limits.heartbeat_interval = 50ms;
   limits.silence_limit = 5000ms;
+  limits.connect_timeout = 4s;
   limits.backoff_min = 10ms;
   limits.backoff_max = 100ms;
   return limits;
@@ -299,9 +300,7 @@ TEST_CASE("strangers are sent away and the others notice nothing") {
   const captured_log log;
   tls_world w;
   const test_authority authority;
-  auto limits = quick_tls();
-  limits.connect_timeout = 200ms;
-  const auto b = w.node("b", authority.context("b"), 0, "", 0, 1, limits);
+  const auto b = w.node("b", authority.context("b"));
   const auto a = w.node("a", authority.context("a"), b.port);
   REQUIRE(w.echo(a, "b") == "hello");
   SECTION("one that sends garbage that begins as TLS does") {

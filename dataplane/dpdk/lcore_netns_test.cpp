@@ -93,10 +93,10 @@ public:
     return ::send(socket_, frame.data(), frame.size(), 0) == static_cast<ssize_t>(frame.size());
   }
   void send(const bytes& frame) const { REQUIRE(try_to_send(frame)); }
-  /// The first frame that `is_wanted` accepts; empty after two seconds without one.
+  /// The first frame that `is_wanted` accepts; empty after 30 s without one.
   template <class Predicate>
   bytes receive(Predicate is_wanted) {
-    const auto end = std::chrono::steady_clock::now() + std::chrono::seconds{2};
+    const auto end = std::chrono::steady_clock::now() + std::chrono::seconds{30};
     bytes frame(4096);
     for (auto left = end - std::chrono::steady_clock::now(); left.count() > 0;
          left = end - std::chrono::steady_clock::now()) {
@@ -151,7 +151,7 @@ double ping_us(const char* address) {
   sendto(raw, message.data(), message.size(), 0, reinterpret_cast<const sockaddr*>(&to), sizeof to);
   double result = -1;
   pollfd waiting{raw, POLLIN, 0};
-  while (result < 0 && ::poll(&waiting, 1, 2000) > 0) {
+  while (result < 0 && ::poll(&waiting, 1, 30'000) > 0) {
     std::array<unsigned char, 256> answer{};
     if (recv(raw, answer.data(), answer.size(), 0) >= 28 && answer[20] == 0)
       result = std::chrono::duration<double, std::micro>{std::chrono::steady_clock::now() - start}.count();

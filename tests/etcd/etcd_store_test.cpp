@@ -148,22 +148,30 @@ TEST_CASE("the rows of a page are of one moment, though it takes several request
 TEST_CASE("a watch that etcd has compacted away begins anew, and says so") {
   etcd_cluster etcd;
   const auto& at = etcd.endpoints();
-  etcd_store_fixture first{{at[0]}}, others{{at[1], at[2]}};
+  etcd_store_fixture first{{at[0]}};
   REQUIRE(first.op(get_op{table::paths, "p"})); // it is up, so this is where a stream is opened
   etcd_store_fixture fixture{at};
   REQUIRE(fixture.op(put_op{table::paths, "stays", "1"}));
-  REQUIRE(fixture.op(put_op{table::paths, "goes", "1"}));
   contract_copy copy;
   (void)fixture.subject().watch(table::paths, "", [&](const watch_event& event) { copy.apply(event); });
   fixture.run_until_idle();
-  etcd.at(0).stop(); // where its stream is
-  REQUIRE(others.op(erase_op{table::paths, "goes", {}}));
-  const auto latest = others.op(put_op{table::paths, "comes", "1"});
-  REQUIRE(latest);
-  httplib::Client raw{at[1]};
-  const auto compact = "{\"revision\":\"" + std::to_string(latest->found->version) + "\"}";
-  REQUIRE(raw.Post("/v3/kv/compaction", compact, "application/json"));
-  fixture.run_until([&] { return copy.count(watch_event::kind::resync) == 1 && copy.rows.contains("comes"); });
+  // Members stop in turn until it was the one with the stream, which a late answer takes to the next.
+  for (std::size_t round = 0; copy.count(watch_event::kind::resync) == 0; ++round) {
+    REQUIRE(round < 6);
+    REQUIRE(fixture.op(put_op{table::paths, "goes", "1"}));
+    REQUIRE(fixture.op(erase_op{table::paths, "comes", {}}));
+    fixture.run_until([&] { return copy.rows.contains("goes") && !copy.rows.contains("comes"); });
+    etcd_store_fixture others{{at[(round + 1) % 3], at[(round + 2) % 3]}};
+    etcd.at(round % 3).stop();
+    REQUIRE(others.op(erase_op{table::paths, "goes", {}}));
+    const auto latest = others.op(put_op{table::paths, "comes", "1"});
+    REQUIRE(latest);
+    const auto compact = "{\"revision\":\"" + std::to_string(latest->found->version) + "\"}";
+    REQUIRE(httplib::Client{at[(round + 1) % 3]}.Post("/v3/kv/compaction", compact, "application/json"));
+    fixture.run_until([&] { return copy.rows.contains("comes"); });
+    etcd.at(round % 3).resume();
+  }
+  CHECK(copy.count(watch_event::kind::resync) == 1);
   fixture.run_until_idle();
   CHECK(copy.rows == rows{{"stays", "1"}, {"comes", "1"}});
   CHECK(copy.last_mark() == watch_event::kind::live);
@@ -175,7 +183,6 @@ TEST_CASE("a watch that etcd has compacted away begins anew, and says so") {
   });
   fixture.run_until([&] { return !told.empty(); });
   CHECK(told.front().what == watch_event::kind::compacted);
-  etcd.at(0).resume();
 }
 
 TEST_CASE("a watch of quiet keys outlives the compaction of others' changes") {

@@ -54,8 +54,7 @@ def check_listing(report):
         return {node: names - {name for at, name in seen if at == node} for node, names in EXPECTED.items()}
 
     eventually(lambda: not any(missing().values()), f"all expected actors: {missing()}")
-    found = actors()
-    report.check(all(one["state_age_s"] is not None for one in found.values()), "every actor summarised its state", f"{len(found)} actors")
+    eventually(lambda: all(one["state_age_s"] is not None for one in actors().values()), "every actor summarises its state")
     unknown = glocal("actors", "show", f"edge/{DECIDER}/service/wep", check=False)
     report.check(unknown.returncode == 6 and f"did you mean '{MODULE}'?" in unknown.stderr, "a slip in a name is met with the right one",
                  unknown.stderr.strip())

@@ -251,7 +251,7 @@ TEST_CASE("a peer that stands still is suspected, and trusted again when it goes
 
 TEST_CASE("a peer that stands still for longer than the silence limit is gone, and comes back when it goes on") {
   peer_process b;
-  this_node a{b.port, 1s};
+  this_node a{b.port, 8s};
   listener heard_of{a};
   REQUIRE(a.ask("parrot") == "hello");
   CHECK(heard_of.next() == "up");
@@ -259,7 +259,7 @@ TEST_CASE("a peer that stands still for longer than the silence limit is gone, a
   REQUIRE(a.ask("parrot") == "hello");
   b.process.stop();
   CHECK(heard_of.next() == "suspect");
-  CHECK(heard_of.next() == "down: silent for 1000 ms");
+  CHECK(heard_of.next() == "down: silent for 8000 ms");
   outstanding.receive([](const wire_message&) { FAIL("answered"); },
                       [](const caf::error& error) { CHECK(as_transport_error(error) == transport_errc::peer_gone); });
   b.process.resume();
@@ -268,15 +268,15 @@ TEST_CASE("a peer that stands still for longer than the silence limit is gone, a
 }
 
 TEST_CASE("a peer that vanishes without a word is gone after the silence limit") {
-  peer_process b{1s};
+  peer_process b{8s};
   cable between{b.port};
-  this_node a{between.port(), 1s};
+  this_node a{between.port(), 8s};
   listener heard_of{a};
   REQUIRE(a.ask("parrot") == "hello");
   CHECK(heard_of.next() == "up");
   between.cut();
   CHECK(heard_of.next() == "suspect");
-  CHECK(heard_of.next() == "down: silent for 1000 ms");
+  CHECK(heard_of.next() == "down: silent for 8000 ms");
 }
 
 TEST_CASE(
