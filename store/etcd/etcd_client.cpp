@@ -2,6 +2,7 @@
 
 #include "base/log.hpp"
 #include "store/etcd/auth_codec.hpp"
+#include "store/etcd/curl_sockets.hpp"
 #include "store/etcd/etcd_codec.hpp"
 
 #include <curl/curl.h>
@@ -13,8 +14,6 @@
 #include <stdexcept>
 #include <thread>
 #include <utility>
-
-#include <sys/socket.h>
 
 namespace glocal::store {
 
@@ -33,14 +32,6 @@ constexpr long max_connections_per_endpoint = 16;
 /// A line of a stream is as long as its changes are many, as of a lease that ends. It is given in fragments of this
 /// size, and has the bound where one event fills it.
 constexpr std::size_t fragment_bytes = std::size_t{1} << 20, max_line_bytes = std::size_t{16} << 20;
-
-/// Else the kernel goes on sending a call that was given up, for a minute and more: a write would arrive when the link
-/// is back, after its row was written again and erased.
-int discard_at_close(void*, curl_socket_t socket, curlsocktype) {
-  const linger at_once{1, 0};
-  (void)::setsockopt(socket, SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once);
-  return CURL_SOCKOPT_OK;
-}
 
 using header_list = std::shared_ptr<curl_slist>;
 
@@ -280,8 +271,14 @@ private:
   }
 
   /// libcurl would send a request again, and not say so, when a connection that it has used before ends unanswered.
-  static int before_sending(void* user, char*, char*, int, int) {
-    return std::exchange(static_cast<transfer*>(user)->is_sent, true) ? CURL_PREREQFUNC_ABORT : CURL_PREREQFUNC_OK;
+  static int before_sending(void* user, char*, char*, int, int local_port) {
+    auto& each = *static_cast<transfer*>(user);
+    // It may where that had ended before: 7.88 takes such a one for alive while the last words of TLS are unread.
+    long new_connections = 0;
+    ::curl_easy_getinfo(each.easy, CURLINFO_NUM_CONNECTS, &new_connections);
+    if (new_connections == 0 && each.owner->sockets_.shut_ended(local_port))
+      return CURL_PREREQFUNC_OK;
+    return std::exchange(each.is_sent, true) ? CURL_PREREQFUNC_ABORT : CURL_PREREQFUNC_OK;
   }
 
   void attempt(transfer& each) {
@@ -308,7 +305,10 @@ private:
     ::curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
     ::curl_easy_setopt(easy, CURLOPT_NOPROXY, "*");
     ::curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
-    ::curl_easy_setopt(easy, CURLOPT_SOCKOPTFUNCTION, &discard_at_close);
+    ::curl_easy_setopt(easy, CURLOPT_SOCKOPTFUNCTION, &curl_sockets::on_open);
+    ::curl_easy_setopt(easy, CURLOPT_SOCKOPTDATA, &sockets_);
+    ::curl_easy_setopt(easy, CURLOPT_CLOSESOCKETFUNCTION, &curl_sockets::close);
+    ::curl_easy_setopt(easy, CURLOPT_CLOSESOCKETDATA, &sockets_);
     ::curl_easy_setopt(easy, CURLOPT_HTTPHEADER, each.headers.get());
     ::curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, each.failure.data());
     secure(easy, settings_.access);
@@ -391,6 +391,7 @@ private:
   }
 
   const etcd_settings settings_;
+  curl_sockets sockets_;
   CURLM* multi_ = nullptr;
   /// From here to the mutex, of the thread alone. Null while a token is wanted.
   header_list headers_;

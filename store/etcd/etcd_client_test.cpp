@@ -28,7 +28,27 @@ struct listening {
     REQUIRE(bind(listener.get(), reinterpret_cast<sockaddr*>(&address), length) == 0);
     REQUIRE(listen(listener.get(), 8) == 0);
     REQUIRE(getsockname(listener.get(), reinterpret_cast<sockaddr*>(&address), &length) == 0);
+    const timeval patience{60, 0};
+    REQUIRE(setsockopt(listener.get(), SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience) == 0);
     url = "http://127.0.0.1:" + std::to_string(ntohs(address.sin_port));
+  }
+
+  static std::future<etcd_client::reply> ask(etcd_client& client, bool once, std::promise<etcd_client::reply>& reply) {
+    client.ask("/v3/kv/txn", "{}", 60s, once, [&reply](const etcd_client::reply& got) {
+      reply.set_value(got);
+      return true;
+    });
+    return reply.get_future();
+  }
+  static bool reads_request(int connection) {
+    for (char letter = 0; read(connection, &letter, 1) == 1;)
+      if (letter == '}')
+        return true;
+    return false;
+  }
+  static bool answers(int connection) {
+    constexpr std::string_view ok = "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n";
+    return send(connection, ok.data(), ok.size(), MSG_NOSIGNAL) > 0;
   }
 };
 
@@ -61,26 +81,34 @@ TEST_CASE_METHOD(listening, "a call whose connection was used before and ends un
   const bool once = GENERATE(true, false);
   int arrived = 0;
   std::thread hangs_up_on_the_second{[&] {
-    constexpr std::string_view ok = "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n";
     for (int one = 0; (one = accept(listener.get(), nullptr, nullptr)) >= 0; close(one))
-      for (char letter = 0; read(one, &letter, 1) == 1;)
-        if (letter == '}' && (++arrived == 2 || send(one, ok.data(), ok.size(), MSG_NOSIGNAL) < 0))
+      while (reads_request(one))
+        if (++arrived == 2 || !answers(one))
           break;
   }};
   {
     std::promise<etcd_client::reply> first, second;
     etcd_client client{{.endpoints = {url}, .attempt_timeout = 60s}};
-    const auto ask = [&](auto& reply) {
-      client.ask("/v3/kv/txn", "{}", 60s, once, [&reply](const etcd_client::reply& got) {
-        reply.set_value(got);
-        return true;
-      });
-      return reply.get_future().get();
-    };
-    CHECK(ask(first).status == 200);
-    CHECK(ask(second).may_have_happened);
+    CHECK(ask(client, once, first).get().status == 200);
+    CHECK(ask(client, once, second).get().may_have_happened);
   }
   shutdown(listener.get(), SHUT_RDWR);
   hangs_up_on_the_second.join();
   CHECK(arrived == (once ? 2 : 3));
+}
+
+TEST_CASE_METHOD(listening, "a connection that etcd has ended while it was idle leaves no call in doubt") {
+  std::array<std::promise<etcd_client::reply>, 2> replies;
+  etcd_client client{{.endpoints = {url}, .attempt_timeout = 60s}};
+  for (auto& reply : replies) {
+    auto coming = ask(client, true, reply);
+    const glocal::descriptor one{accept(listener.get(), nullptr, nullptr)};
+    REQUIRE(reads_request(one.get()));
+    REQUIRE(answers(one.get()));
+    CHECK(!coming.get().may_have_happened);
+    // With last words, as TLS has them; closing waits until the client's kernel knows.
+    const linger waits{1, 60};
+    REQUIRE(setsockopt(one.get(), SOL_SOCKET, SO_LINGER, &waits, sizeof waits) == 0);
+    REQUIRE(send(one.get(), "bye", 3, MSG_NOSIGNAL) == 3);
+  }
 }
