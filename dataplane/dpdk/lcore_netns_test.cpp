@@ -428,8 +428,7 @@ TEST_CASE("among many ports that rest each is heard, also while another is flood
   const auto edge = start_lcore();
   for (port_id id = 0; id < ports; ++id) {
     const auto number = std::to_string(id);
-    shell("ip link add many" + number + " up type veth peer name far" + number + " && ip link set far" + number +
-          " up");
+    shell("n=" + number + "; ip link add many$n up type veth peer name far$n && ip link set far$n up");
     submit_eventually(*edge, add_port{gateway(id, "af_packet:many" + number)});
   }
   const auto question = arp_request(mac_address{{2, 0, 0, 0, 0, 7}}, "10.1.0.7", "10.1.0.1");

@@ -350,8 +350,10 @@ TEST_CASE("a peer that reads slowly costs bounded memory, harms no other, and ge
   const auto cast_bytes = frame_header_bytes + say(kinds::echo, "0").view().size();
   for (std::size_t round = 1; round <= 32; ++round) {
     // When b is late with its credit, only heartbeats would be left to trickle: for two minutes.
-    for (; sent * cast_bytes < round * round_bytes; accepted_while_slow += send_what_fits())
+    while (sent * cast_bytes < round * round_bytes) {
       await_room();
+      accepted_while_slow += send_what_fits();
+    }
     between.trickle(round_bytes);
     accepted_while_slow += send_what_fits();
     const auto stats = a.stats();
