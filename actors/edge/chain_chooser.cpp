@@ -106,12 +106,12 @@ void chain_chooser::refresh(const std::string& vnf_class) {
   for (const auto& each : digest.candidates) {
     if (unreachable_.contains(each.node))
       continue;
-    candidates.push_back({each.instance, each.node, static_cast<double>(each.flows), static_cast<double>(each.capacity),
-                          true, std::chrono::milliseconds{0}});
+    candidates.push_back(
+        {each.instance, each.node, static_cast<double>(each.flows), static_cast<double>(each.capacity)});
     rates.push_back(each.rate_pps);
   }
   if (candidates.empty() && optional_.contains(vnf_class))
-    candidates.push_back({std::string{model::bypassed}, "", 0, 0, true, std::chrono::milliseconds{0}});
+    candidates.push_back({std::string{model::bypassed}, ""});
   for (auto& route : routes_)
     if (route.planner) {
       route.planner->update(digest.vnf_class, candidates);

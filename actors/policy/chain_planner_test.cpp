@@ -14,7 +14,7 @@ namespace {
 std::vector<candidate> digest(const std::vector<std::pair<std::string, double>>& flows) {
   std::vector<candidate> out;
   for (const auto& [name, load] : flows)
-    out.push_back({name, "dc1", load, 0, true, {}});
+    out.push_back({name, "dc1", load, 0});
   return out;
 }
 
@@ -78,14 +78,12 @@ TEST_CASE("a chain is chosen as a whole: a dear first hop may be the way to a ch
     delays.set(delays.number(from), delays.number(to), us);
   };
   link("sub", "dc1", 100), link("sub", "dc2", 300), link("dc1", "dc2", 5000);
-  planner.update("firewall",
-                 std::vector<candidate>{{"fw-1", "dc1", 0, 10, true, {}}, {"fw-2", "dc2", 0, 10, true, {}}});
-  planner.update("optimiser", std::vector<candidate>{{"opt-2", "dc2", 0, 10, true, {}}});
+  planner.update("firewall", std::vector<candidate>{{"fw-1", "dc1", 0, 10}, {"fw-2", "dc2", 0, 10}});
+  planner.update("optimiser", std::vector<candidate>{{"opt-2", "dc2", 0, 10}});
   for (int i = 0; i < 3; ++i)
     CHECK(planner.instances(*planner.choose({})) == std::vector<std::string>{"fw-2", "opt-2"});
   // The way out counts when it is known.
-  planner.update("optimiser",
-                 std::vector<candidate>{{"opt-1", "dc1", 0, 10, true, {}}, {"opt-2", "dc2", 0, 10, true, {}}});
+  planner.update("optimiser", std::vector<candidate>{{"opt-1", "dc1", 0, 10}, {"opt-2", "dc2", 0, 10}});
   flow_request flow;
   flow.egress = planner.delays().number("dc2");
   CHECK(planner.instances(*planner.choose(flow)) == std::vector<std::string>{"fw-2", "opt-2"});
@@ -93,8 +91,7 @@ TEST_CASE("a chain is chosen as a whole: a dear first hop may be the way to a ch
 
 TEST_CASE("links that nobody measured are neutral") {
   chain_planner planner{kind::lowest_latency, {"firewall"}, "sub", 7};
-  planner.update("firewall",
-                 std::vector<candidate>{{"fw-1", "dc1", 60, 100, true, {}}, {"fw-2", "dc2", 20, 100, true, {}}});
+  planner.update("firewall", std::vector<candidate>{{"fw-1", "dc1", 60, 100}, {"fw-2", "dc2", 20, 100}});
   CHECK(tally(planner, 10)["fw-2"] == 10);
   auto& delays = planner.delays();
   CHECK(delays.neutral_us() == 0);
@@ -107,16 +104,6 @@ TEST_CASE("links that nobody measured are neutral") {
   CHECK(delays.delay_us(unknown_edge, 0) == 200);
   delays.set(0, 1, std::numeric_limits<float>::quiet_NaN());
   CHECK(delays.measured() == 0);
-}
-
-TEST_CASE("old load fades towards the mean") {
-  delay_table delays;
-  layer some;
-  auto published = digest({{"fw-1", 0}, {"fw-2", 100}});
-  published[1].age = 10s;
-  some.update(published, delays);
-  CHECK(some.load(0) == 0);
-  CHECK(some.load(1) == Approx(50 + 50 * std::exp(-1.0)));
 }
 
 TEST_CASE("an unknown capacity is the mean of the known ones") {
@@ -134,7 +121,7 @@ TEST_CASE("hostile numbers in a digest stay harmless") {
   delay_table delays;
   layer some;
   auto published = digest({{"fw-1", std::numeric_limits<double>::quiet_NaN()}, {"fw-2", 1e300}, {"fw-3", -5}});
-  published[0].capacity = std::numeric_limits<double>::infinity(), published[1].age = -5s;
+  published[0].capacity = std::numeric_limits<double>::infinity();
   some.update(published, delays);
   for (std::size_t i = 0; i < 3; ++i)
     CHECK((std::isfinite(some.utilisation(i)) && some.utilisation(i) >= 0));

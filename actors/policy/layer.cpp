@@ -3,7 +3,6 @@
 #include "base/hash.hpp"
 
 #include <algorithm>
-#include <cmath>
 
 namespace glocal::policy {
 namespace {
@@ -27,7 +26,6 @@ void layer::update(std::span<const candidate> candidates, delay_table& delays) {
   chosen_before_.fill(0);
   double load = 0, capacity = 0;
   std::size_t with_capacity = 0;
-  numbers staleness{};
   for (const auto& published : candidates) {
     if (!published.healthy || size() == layer_width)
       continue;
@@ -37,8 +35,6 @@ void layer::update(std::span<const candidate> candidates, delay_table& delays) {
     edges_[i] = delays.number(published.edge);
     published_[i] = sane(published.flows);
     capacity_[i] = sane(published.capacity);
-    staleness[i] = 1 - static_cast<float>(std::exp(-std::max<double>(0, static_cast<double>(published.age.count())) /
-                                                   static_cast<double>(fading.count())));
     load += published_[i];
     if (capacity_[i] > 0) {
       capacity += capacity_[i];
@@ -54,11 +50,9 @@ void layer::update(std::span<const candidate> candidates, delay_table& delays) {
   const auto mean = load / static_cast<double>(size());
   const auto guess =
       with_capacity > 0 ? capacity / static_cast<double>(with_capacity) : std::max(2 * mean, least_guess);
-  for (std::size_t i = 0; i < size(); ++i) {
-    published_[i] += (static_cast<float>(mean) - published_[i]) * staleness[i];
+  for (std::size_t i = 0; i < size(); ++i)
     if (capacity_[i] <= 0)
       capacity_[i] = static_cast<float>(guess);
-  }
 }
 
 void layer::uncount(std::string_view instance) noexcept {

@@ -4,9 +4,8 @@
 // Published load is about a second old, so on top of it a layer counts its owner's choices of the last two periods:
 // without them every flow of a burst would go to the instance that was least loaded a second ago.
 //
-// Two guesses fill gaps, both neutral. Old load says little (Mitzenmacher, "How Useful Is Old Information?", IEEE TPDS
-// 2000): it fades towards the mean of the layer as e^(-age / 10 s). An instance of unknown capacity has the mean of the
-// known ones; when none is known, twice the mean load, so that relative load is what counts.
+// An instance of unknown capacity has the mean of the known ones; when none is known, twice the mean load, so that
+// relative load is what counts.
 //
 // Not thread-safe. No allocation but in `update`.
 
@@ -14,7 +13,6 @@
 #include "actors/policy/layered_path.hpp"
 
 #include <array>
-#include <chrono>
 #include <cstdint>
 #include <span>
 #include <string>
@@ -29,14 +27,10 @@ struct candidate {
   /// Flows it carries, and how many it carries well; 0 is unknown.
   double flows = 0, capacity = 0;
   bool healthy = true;
-  /// How old this was when it arrived.
-  std::chrono::milliseconds age{0};
 };
 
 class layer {
 public:
-  static constexpr std::chrono::milliseconds fading{10'000};
-
   /// What was published now, which ends a period. Unhealthy candidates and those past `layer_width` are left out.
   void update(std::span<const candidate> candidates, delay_table& delays);
 

@@ -15,7 +15,7 @@ using namespace glocal::policy;
 namespace {
 
 candidate at(std::string instance, std::string edge, double flows, double capacity = 0) {
-  return {std::move(instance), std::move(edge), flows, capacity, true, {}};
+  return {std::move(instance), std::move(edge), flows, capacity};
 }
 
 std::vector<candidate> many(std::size_t count, double flows = 0, double capacity = 0) {

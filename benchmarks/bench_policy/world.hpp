@@ -56,7 +56,7 @@ public:
   std::vector<double> load;
   [[nodiscard]] double utilisation(instance_id instance) const noexcept { return load[instance] / capacity_[instance]; }
   [[nodiscard]] policy::candidate published(instance_id instance, double flows) const {
-    return {names_[instance], edge_names_[edges_[instance]], flows, capacity_[instance], true, {}};
+    return {names_[instance], edge_names_[edges_[instance]], flows, capacity_[instance]};
   }
 
 private:
