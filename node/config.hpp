@@ -315,6 +315,8 @@ struct cluster_config {
 /// Encapsulation needs this much room between the attachments' and the underlay's MTU: outer Ethernet is not counted,
 /// IPv6 40 + UDP 8 + LISP-GPE 8 + NSH 8 and 12 for a trace id + inner Ethernet 14 + VLAN 4 = 94, rounded up.
 inline constexpr std::uint16_t encapsulation_room_bytes = 100;
+/// RFC 8200 section 5.
+inline constexpr std::uint16_t least_ipv6_mtu = 1280;
 
 /// Bounds on the file; above them nothing is parsed.
 inline constexpr std::size_t max_file_bytes = 4u << 20;

@@ -96,4 +96,32 @@ nodes:
   CHECK_THAT(errors_of(2, true, 16, "filter"), Catch::Contains("has room for 15 instances on memif"));
 }
 
+TEST_CASE("what would fail at the start, or do harm then, is refused before") {
+  const auto error_with = [](const std::string& from, const std::string& to) {
+    std::string text = R"(cluster: lab
+management: 10.255.0.0/24
+underlay: {mtu: 1200, routers: [north, south], links: [{between: [north, south], subnet: 172.16.9.0/30}]}
+nodes:
+  - name: west
+    roles: [edge, store, mano]
+    control: 10.255.0.1:7400
+    underlay: {router: north, rloc: 172.16.1.2/30, gateway: 172.16.1.1}
+    attachments: [{name: homes, interface: eth1, gateway: 10.1.0.1/24, mtu: 1100}]
+vnf_classes: [{name: firewall, scale: {max: 1}}]
+services: [{name: web, match: [{protocol: tcp, destination_ports: [80]}], chain: [firewall]}]
+)";
+    const auto loaded = load_cluster(text.replace(text.find(from), from.size(), to), "lab.yaml");
+    return loaded ? "" : to_string(loaded.error().front());
+  };
+  const std::string four = "[10.1.0.1/24, 10.2.0.1/24, 10.3.0.1/24, 10.4.0.1/24";
+  CHECK(error_with("10.1.0.1/24", four + "]").empty());
+  CHECK_THAT(error_with("10.1.0.1/24", four + ", 10.5.0.1/24]"), Catch::Contains("at most 4 gateways"));
+  CHECK_THAT(error_with("name: west", "name: ca"), Catch::Contains("are the authority's"));
+  CHECK_THAT(error_with("[80]", "[]"), Catch::Contains("destination_ports names no port"));
+  CHECK_THAT(error_with("10.1.0.1/24", "'fd00::1/64'"), Catch::Contains("IPv6 needs an MTU"));
+  CHECK_THAT(error_with("172.16.1.2/30, gateway: 172.16.1.1", "'fd01::2/64', gateway: 'fd01::1'"),
+             Catch::Contains("IPv6 needs an MTU"));
+  CHECK_THAT(error_with("172.16.9.0/30", "'fd00:9::/64'"), Catch::Contains("another IP version"));
+}
+
 } // namespace glocal::node

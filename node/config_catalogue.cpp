@@ -295,6 +295,8 @@ private:
           report_.error(e, std::string{key} + " needs a protocol that has ports",
                         "add 'protocol: tcp', or a second match for udp");
         one_or_list(e, key, to, [&](auto& p, auto& range) { port_range(p, range); });
+        if (e.what == kind::sequence && e.children.empty())
+          report_.error(e, std::string{key} + " names no port", "name some, or remove the key: then all match");
       });
       if (to.empty())
         to.emplace_back();

@@ -52,6 +52,9 @@ private:
       const auto& node = config_.nodes[i];
       take(places, node.name, "a node or router", {"nodes", i, "name"}, "node");
       nodes_.emplace(node.name, i);
+      if (node.name == "ca") // also without TLS: 'glocal certs issue' does not ask for it
+        report_.error({"nodes", i, "name"}, "a node can't be named 'ca': ca.crt and ca.key are the authority's",
+                      "choose another name");
       std::map<std::string_view, std::string> attachments;
       for (std::size_t j = 0; j < node.attachments.size(); ++j) {
         const auto& attachment = node.attachments[j];
@@ -254,14 +257,25 @@ private:
                       "name two routers");
       if (link.subnet.length == unreadable_length)
         continue;
+      if (first_rloc != nullptr && link.subnet.address.family != first_rloc->family)
+        report_.error({"underlay", "links", i, "subnet"}, "a link of another IP version than the RLOCs",
+                      "use the version of " + to_string(*first_rloc));
       if (link.subnet.address.bits() - link.subnet.length < 2)
         report_.error({"underlay", "links", i, "subnet"}, to_string(link.subnet) + " has no room for two routers",
                       "a /30 has");
       subnets.push_back(
           {0, link.subnet, "the link " + link.first + "-" + link.second, {"underlay", "links", i, "subnet"}});
     }
+    if (first_rloc != nullptr && !first_rloc->is_v4())
+      check_carries_ipv6(config_.underlay.mtu, {"underlay", "mtu"});
     check_overlaps(subnets);
     check_connected();
+  }
+
+  void check_carries_ipv6(std::uint16_t mtu, const yaml_path& where) {
+    if (mtu < least_ipv6_mtu)
+      report_.error(where, "IPv6 needs an MTU of " + std::to_string(least_ipv6_mtu) + " or more",
+                    "raise it, or use IPv4 alone here");
   }
 
   /// Every router that carries an edge can reach the first such one.
@@ -329,6 +343,8 @@ private:
                         std::to_string(config_.underlay.mtu),
                     "set underlay.mtu to at least " + std::to_string(attachment.mtu + encapsulation_room_bytes) +
                         " or this one to at most " + std::to_string(config_.underlay.mtu - encapsulation_room_bytes));
+    if (std::ranges::any_of(attachment.prefixes, [](const auto& each) { return !each.address.is_v4(); }))
+      check_carries_ipv6(attachment.mtu, at({"mtu"}));
     const auto claim_address = [&](const ip_address& address, std::string what, const yaml_path& path) {
       const auto [other, fresh] = addresses.emplace(std::pair{attachment.tenant, address}, std::move(what));
       if (!fresh)
@@ -377,6 +393,9 @@ private:
       else if (&*std::ranges::find(attachment.via, router.family, &ip_address::family) != &router)
         report_.error(at({"via", k}), "a second router of one IP version", "keep one for IPv4 and one for IPv6");
     }
+    if (constexpr std::size_t most = dataplane::max_port_addresses; attachment.gateways.size() > most)
+      report_.error(at({"gateway", most}), "an attachment has at most " + std::to_string(most) + " gateways",
+                    "give further subnets an attachment of their own, or reach them by 'via'");
     if (attachment.gateways.empty())
       report_.error(at({"gateway"}), "an attachment needs a gateway",
                     "write an address of the edge, for example 10.1.0.1/24");

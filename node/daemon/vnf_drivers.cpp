@@ -44,9 +44,6 @@ dataplane::port_config arm_port(const std::string& instance, const model::static
   return arm_port(instance, arm.interface, arm.address, arm.peer, out, mtu);
 }
 
-/// RFC 8200 section 5.
-constexpr std::uint16_t least_ipv6_mtu = 1280;
-
 bool has_ipv6_hosts(const cluster_config& config) {
   const auto has_some = [](const auto& place) {
     return std::ranges::any_of(place.prefixes, [](const auto& prefix) { return !prefix.address.is_v4(); });
