@@ -106,17 +106,13 @@ private:
       X509_STORE_add_cert(into, one.get());
     }
     authority_read_ = true;
-    // With several, as while one takes over from the other, the last counts.
-    for (const auto& one : found)
-      not_after_ = std::max(not_after_, openssl::time_of(X509_get0_notAfter(one.get())));
   }
 
   void read_certificate() {
     chain_ = certificates_in(material_.certificate);
     if (chain_.empty())
-      return complain(material_.names.certificate, "holds no certificate in PEM format",
-                      std::string{"copy the node's certificate there, or "} + reissue);
-    not_after_ = std::min(not_after_, openssl::time_of(X509_get0_notAfter(chain_[0].get())));
+      complain(material_.names.certificate, "holds no certificate in PEM format",
+               std::string{"copy the node's certificate there, or "} + reissue);
   }
 
   void read_key() {
@@ -172,6 +168,9 @@ private:
       ERR_clear_error();
       if (!good)
         return complain_of_chain(why, at, depth);
+      const auto* verified = X509_STORE_CTX_get0_chain(context.get());
+      for (int i = 0; i < sk_X509_num(verified); ++i)
+        not_after_ = std::min(not_after_, openssl::time_of(X509_get0_notAfter(sk_X509_value(verified, i))));
     }
   }
 
@@ -205,7 +204,7 @@ private:
   std::vector<openssl::certificate> chain_;
   openssl::key key_;
   bool authority_read_ = false;
-  clock::time_point not_after_{};
+  clock::time_point not_after_ = clock::time_point::max();
 };
 
 } // namespace

@@ -43,7 +43,7 @@ public:
   tls_context& operator=(const tls_context&) = delete;
 
   [[nodiscard]] const std::string& cluster() const noexcept { return cluster_; }
-  /// When the certificate or, if earlier, its authority expires.
+  /// When the certificate or, if earlier, one of the authorities in its chain expires.
   [[nodiscard]] std::chrono::system_clock::time_point not_after() const noexcept { return not_after_; }
 
 private:

@@ -177,4 +177,11 @@ TEST_CASE("two authorities are believed while one takes over from the other") {
   CHECK(tls_context::make(material, "e1", "lab"));
 }
 
+TEST_CASE("a certificate lasts no longer than the authority that signed it") {
+  const test_authority old_one{since(-1h, 1h)}, new_one;
+  auto material = old_one.material("e1.lab");
+  material.authority += new_one.authority().credentials().certificate;
+  CHECK(tls_context::make(material, "e1", "lab").value()->not_after() < std::chrono::system_clock::now() + 2h);
+}
+
 } // namespace glocal::runtime

@@ -26,14 +26,10 @@ void path_accounts::release(model::path_id id, const dataplane::counters& counte
   const auto number = known.mapped();
   auto& gone = accounts_[number];
   const auto sums = gone.totals(counted.paths[number]);
-  auto& others = accounts_[services_.at(gone.service)].offset;
   for (const auto way : {0u, 1u}) {
-    others.packets[way] += sums.packets[way];
-    others.bytes[way] += sums.bytes[way];
     gone.offset.packets[way] -= sums.packets[way];
     gone.offset.bytes[way] -= sums.bytes[way];
   }
-  others.flows += sums.flows;
   gone.offset.flows -= sums.flows;
   gone.service.clear();
   gone.path.clear();

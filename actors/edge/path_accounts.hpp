@@ -2,10 +2,9 @@
 // Which paths are counted by themselves, and as what: the names of dataplane::counters::paths.
 //
 // A path keeps its account until the switch forgets it, also when the switch agent is restarted, so its counters never
-// go back; what it had counted is its service's others' from then on, and the account another's. There are
-// max_path_accounts; when they are used up, what is new is counted with its service's others, and how often that
-// happened is counted too. That bounds the memory, and the number of time series.
-// Threading: thread-safe.
+// go back; then its series end, and the account is another's. Its sums go nowhere: a rate would count them
+// again. There are max_path_accounts; when they are used up, what is new is counted with its service's others, and how
+// often that happened is counted too. That bounds the memory, and the number of time series. Threading: thread-safe.
 
 #include "actors/model/model.hpp"
 #include "dataplane/switch/counters.hpp"
@@ -37,8 +36,7 @@ public:
     std::string service;
     /// `(other)` for the service's others; empty when nothing is counted there now.
     std::string path, chain;
-    /// To be added to what is counted there, in arithmetic modulo 2^64: it began with another path's sums, or took some
-    /// over.
+    /// To be added to what is counted there, in arithmetic modulo 2^64: it began with another path's sums.
     path_totals offset{};
 
     bool operator==(const account&) const = default;

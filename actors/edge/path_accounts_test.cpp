@@ -18,7 +18,7 @@ TEST_CASE("a path has an account of its own, and keeps it when its chain changes
   CHECK(accounts.folded() == 0);
 }
 
-TEST_CASE("a path that the switch forgot leaves its sums to its service's others, and its account to another") {
+TEST_CASE("a path that the switch forgot leaves its account to another, and its sums to nobody") {
   path_accounts accounts;
   const auto counted = std::make_unique<dataplane::counters>();
   const auto sums = [&](std::uint16_t number) { return accounts.all()[number].totals(counted->paths[number]); };
@@ -28,13 +28,11 @@ TEST_CASE("a path that the switch forgot leaves its sums to its service's others
   counted->paths[number].flows.add(3);
   accounts.release(2, *counted);
   CHECK_FALSE(accounts.find(2));
-  CHECK(sums(others).packets[1] == 7);
-  CHECK(sums(others).flows == 3);
   CHECK(accounts.of({4, "web", {"fw-2"}}) == number);
   CHECK(sums(number) == path_totals{});
   counted->paths[number].packets[1].add(1);
   CHECK(sums(number).packets[1] == 1);
-  CHECK(sums(others).packets[1] == 7);
+  CHECK(sums(others) == path_totals{});
   accounts.release(6, *counted); // never had one
 }
 

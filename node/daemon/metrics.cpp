@@ -189,12 +189,12 @@ void add_instances(exposition& out, const records& all) {
        }) {
     out.family(name, type, help);
     for (const auto* monitor : monitors)
-      out.add({{"instance", state_of(*monitor, "instance")}, {"class", state_of(*monitor, "class")}},
+      out.add({{"vnf", state_of(*monitor, "instance")}, {"class", state_of(*monitor, "class")}},
               number_of(*monitor, key));
   }
   out.family("glocal_vnf_instance_healthy", "gauge", "1 while the instance is healthy, else 0.");
   for (const auto* monitor : monitors)
-    out.add({{"instance", state_of(*monitor, "instance")}, {"class", state_of(*monitor, "class")}},
+    out.add({{"vnf", state_of(*monitor, "instance")}, {"class", state_of(*monitor, "class")}},
             std::uint64_t{state_of(*monitor, "healthy") == "true"});
 }
 

@@ -5,6 +5,7 @@
 #include "actors/store/slot_meters.hpp"
 #include "dataplane/switch/southbound.hpp"
 #include "node/daemon/exposition.hpp"
+#include "node/daemon/traffic.hpp"
 #include "node/launcher/node_client.hpp"
 #include "store/codec.hpp"
 
@@ -153,7 +154,7 @@ TEST_CASE("metrics are what the node counts") {
            "glocal_edge_setup_latency_seconds_count{node=\"n1\"} 1\n",
            "glocal_service_decided_total{node=\"n1\",service=\"web\"} 4\n",
            "glocal_service_refused_total{node=\"n1\",service=\"web\",reason=\"store_failures\"} 2\n",
-           "glocal_vnf_instance_healthy{node=\"n1\",instance=\"fw-1\",class=\"firewall\"} 1\n",
+           "glocal_vnf_instance_healthy{node=\"n1\",vnf=\"fw-1\",class=\"firewall\"} 1\n",
            "glocal_store_operations_total{node=\"n1\",kind=\"put\"} 5\n",
            "glocal_store_keys{node=\"n1\"} 12\n",
            "glocal_store_slot_revision_total{node=\"n1\",slot=\"17\"} 9\n",
@@ -346,6 +347,21 @@ TEST_CASE("dead letters as JSON name who, whom and what") {
                 {"kind", "store.batch_request"},
                 {"returned", false},
                 {"messages", 2}}}}});
+}
+
+TEST_CASE("what a path has carried is counted for no other when it is forgotten") {
+  busy_node it;
+  const status_sources sources{it.self, it.actors, {},          it.counters.get(),
+                               {},      0,         it.accounts, std::make_shared<actors::talkers>()};
+  it.counters->paths[*it.accounts->find(0x500)].flows_now.set(0);
+  it.accounts->release(0x500, *it.counters);
+  CHECK(it.text().find("path=\"(other)\"") == std::string::npos);
+  CHECK(traffic_json(sources, {})["paths"].empty());
+  it.counters->paths[it.accounts->of({0x502, "web", {"fw-2"}})].packets[0].add(1);
+  const json paths = traffic_json(sources, {})["paths"];
+  REQUIRE(paths.size() == 1);
+  CHECK(paths[0]["packets"] == 1);
+  CHECK(paths[0]["bytes"] == 0);
 }
 
 } // namespace glocal::node

@@ -20,16 +20,17 @@ json traffic_json(const status_sources& sources, const std::vector<runtime::acto
   const auto accounts = sources.paths->all();
   for (std::size_t i = 0; i < accounts.size(); ++i) {
     const auto& counted = sources.counters->paths[i];
-    const auto packets = counted.packets[0].value() + counted.packets[1].value();
-    if (packets == 0 && counted.flows.value() == 0)
+    const auto sums = accounts[i].totals(counted);
+    const auto packets = sums.packets[0] + sums.packets[1];
+    if (accounts[i].path.empty() || (packets == 0 && sums.flows == 0))
       continue;
     out["paths"].push_back({{"service", accounts[i].service},
                             {"path", accounts[i].path},
                             {"chain", accounts[i].chain},
                             {"flows", counted.flows_now.value()},
-                            {"flows_total", counted.flows.value()},
+                            {"flows_total", sums.flows},
                             {"packets", packets},
-                            {"bytes", counted.bytes[0].value() + counted.bytes[1].value()}});
+                            {"bytes", sums.bytes[0] + sums.bytes[1]}});
   }
   for (const auto* module : of_kind(records, "service module"))
     if (number_of(*module, "decided") > 0)
