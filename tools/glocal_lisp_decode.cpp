@@ -72,7 +72,7 @@ int decode_capture(const std::string& file, packet_describer& describer, output 
   watch_signals();
   packet_printer printer{format};
   bool damaged = false;
-  while (!was_interrupted()) {
+  while (!was_interrupted() && std::cout) {
     const auto packet = reader->next();
     if (!packet) {
       complain(file + ": damaged after " + std::to_string(describer.counts().packets) + " packets: " + packet.error());

@@ -188,20 +188,22 @@ void map_server::tick(time_point now, effects& out) {
 }
 
 void map_server::written(std::uint64_t token, const write_result& result, time_point now, effects& out) {
-  auto work = pending_.extract(token);
+  auto work = take_pending(token);
   if (!work)
     return;
   if (!result)
     refuse(refusal::store_failed);
-  std::visit([&](auto& one) { on_written(one, result, now, out); }, work.mapped());
+  std::visit([&](auto& one) { on_written(one, result, now, out); }, *work);
 }
 
 void map_server::renewed(std::uint64_t token, const expected<void, store::store_error>& result, time_point now,
                          effects& out) {
-  auto work = pending_.extract(token);
+  auto work = take_pending(token);
   if (!work)
     return;
-  auto& done = std::get<registration>(work.mapped());
+  auto& done = std::get<registration>(*work);
+  if (done.is_superseded)
+    return;
   if (result) {
     ++counters_.renewed;
     leases_.insert_or_assign(done.lease, held_lease{done.lifetime, now});
@@ -231,8 +233,19 @@ void map_server::count_server(const std::string& node, int change) {
 }
 
 std::uint64_t map_server::start(pending_work work) {
+  if (const auto* made = std::get_if<registration>(&work); made != nullptr && made->lease != 0)
+    under_way_[made->lease] = next_token_;
   pending_.emplace(next_token_, std::move(work));
   return next_token_++;
+}
+
+std::optional<map_server::pending_work> map_server::take_pending(std::uint64_t token) {
+  auto work = pending_.extract(token);
+  if (!work)
+    return std::nullopt;
+  if (const auto* done = std::get_if<registration>(&work.mapped()); done != nullptr && !done->is_superseded)
+    under_way_.erase(done->lease);
+  return std::move(work.mapped());
 }
 
 } // namespace glocal::lisp

@@ -121,6 +121,8 @@ private:
     peer from;
     ip_address local;
     bool want_notify = false, merge = false;
+    /// A later one of its lease says something else.
+    bool is_superseded = false;
     std::vector<mapping_record> records;
     store::lease_id lease = 0;
     std::chrono::milliseconds lifetime{};
@@ -254,6 +256,7 @@ private:
   [[nodiscard]] const site* site_of(const instance_prefix& eid) const;
   [[nodiscard]] const peer_profile& profile_of(const instance_prefix& source) const;
   [[nodiscard]] std::uint64_t start(pending_work work);
+  [[nodiscard]] std::optional<pending_work> take_pending(std::uint64_t token);
   void refuse(refusal why) noexcept { ++counters_[why]; }
 
   const map_server_settings settings_;
@@ -278,6 +281,8 @@ private:
 
   std::unordered_map<std::uint64_t, pending_work> pending_;
   std::uint64_t next_token_ = 1;
+  /// The token of the latest registration on each lease, while it is pending.
+  std::unordered_map<store::lease_id, std::uint64_t> under_way_;
   std::unordered_map<store::lease_id, held_lease> leases_;
   /// By RLOC and nonce. Subscriptions of one Map-Request share theirs, and so do the publications that follow.
   std::multimap<std::pair<ip_address, std::uint64_t>, unacknowledged_notify> unacknowledged_;

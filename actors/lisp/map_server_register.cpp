@@ -83,19 +83,22 @@ void map_server::on_register(const map_register& message, const datagram_view& i
   bool changes = false;
   if (!add_operations(message, made, changes))
     return;
+  if (const auto latest = under_way_.find(made.lease); latest != under_way_.end()) {
+    auto& before = std::get<registration>(pending_.at(latest->second));
+    // Also where the store has just this: it is about to have the other.
+    before.is_superseded = before.records != made.records;
+    if (before.is_superseded)
+      return start_write(std::move(made), out);
+    // Who is not answered at once says it again: that must not make a slow store slower. The write under way speaks for
+    // both, and acknowledges the latest.
+    before.nonce = made.nonce;
+    return;
+  }
   const auto held = leases_.find(made.lease);
   if (!changes && held != leases_.end() && now - held->second.renewed_at < made.lifetime / renewals_per_lifetime) {
     ++counters_.refreshed;
     return finish(made, now, out);
   }
-  // Who is not answered at once says it again: that must not make a slow store slower. The write under way speaks for
-  // both, and acknowledges the latest.
-  for (auto& [token, work] : pending_)
-    if (auto* same = std::get_if<registration>(&work);
-        same != nullptr && made.lease != 0 && same->lease == made.lease && same->records == made.records) {
-      same->nonce = made.nonce;
-      return;
-    }
   if (changes)
     return start_write(std::move(made), out);
   const auto lease = made.lease;

@@ -81,7 +81,7 @@ bool map_server::refresh_simply(const datagram_view& in, time_point now, effects
   const auto held = leases_.find(one.lease);
   const auto lifetime = settings_.registration_lifetime;
   if (held == leases_.end() || now - held->second.renewed_at >= lifetime / renewals_per_lifetime ||
-      one.lease != lease_of(*of, one.registrant, lifetime, false, {&said->eid, 1}))
+      under_way_.contains(one.lease) || one.lease != lease_of(*of, one.registrant, lifetime, false, {&said->eid, 1}))
     return false;
   const auto* key = find_key(*of, said->key_id, said->algorithm_id);
   if (key == nullptr || key->secret.verify(in.payload) != auth_verdict::good)

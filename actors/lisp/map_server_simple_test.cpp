@@ -130,4 +130,24 @@ TEST_CASE("a bug while datagrams are answered is told, and then nothing is answe
   CHECK(answers.empty());
 }
 
+TEST_CASE("a locator that comes back while its change is being written has the last word") {
+  world w;
+  const auto say = [&](std::uint64_t nonce, std::string_view rloc) {
+    const auto message =
+        encode_signed(register_of({record_of("192.168.1.0/24", {locator_at(rloc)})}, nonce), branch_secret, oor_method);
+    const datagram_view one{{ip("10.0.3.2")}, ip("10.0.2.2"), *message};
+    datagram_batch answers;
+    w.nodes.at("l1")->server->handle({&one, 1}, 0, answers);
+  };
+  say(1, "10.0.3.2");
+  if (const bool is_stored = GENERATE(false, true); is_stored)
+    w.table->run_until_idle();
+  say(2, "10.0.4.2");
+  say(3, "10.0.3.2");
+  w.table->run_until_idle();
+  (void)w.sent();
+  const auto reply = only<map_reply>(w.receive(encapsulated(request_for("192.168.1.9/32", "10.0.9.2"))));
+  CHECK(reply.records.at(0).locators.at(0).rloc == address{ip("10.0.3.2")});
+}
+
 } // namespace glocal::lisp

@@ -87,6 +87,12 @@ class DecodeTest(unittest.TestCase):
         self.assertIn(b"EID mask length: a value that cannot be at byte 46", decode(self.in_file(malformed)).stdout)
         json.loads(decode(self.in_file(none), "-o", "json").stdout)
 
+    def test_a_live_capture_ends_when_nobody_reads(self):
+        with subprocess.Popen([GLOCAL, "lisp", "decode", "-"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as live:
+            live.stdout.close()
+            live.stdin.write(CAPTURE.read_bytes())
+            live.wait(timeout=30)
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)
