@@ -362,5 +362,5 @@ int main(int argc, char** argv) {
               << '\n';
   else if (given.upkeep_rows == 0)
     print_table(rows);
-  return 0;
+  return std::ranges::any_of(rows, [](const json& row) { return row.value("lost", 0) > 0; }) ? 1 : 0;
 }

@@ -160,7 +160,7 @@ private:
       case operation::get: operations.push_back(store::get_op{table::paths, key_of(n % plan_.keys)}); break;
       case operation::churn: operations.push_back(churn(n - first_fresh_key, plan_)); break;
       case operation::watch: {
-        const std::int64_t sent = clock::now().time_since_epoch().count();
+        const std::int64_t sent = now.time_since_epoch().count();
         operations.push_back(store::put_op{table::paths, key_of(n % plan_.keys),
                                            std::string{reinterpret_cast<const char*>(&sent), sizeof sent}, 0});
         break;
@@ -244,8 +244,8 @@ private:
       return;
     }
     store::batch part;
-    while (next_ < count_ && part.size() < batch)
-      part.push_back(make_(next_++));
+    for (std::size_t size = 0; next_ < count_ && part.size() < batch && size < store::limits::batch_bytes / 2;)
+      size += store::payload_bytes(part.emplace_back(make_(next_++)));
     ++under_way_;
     store_.execute(std::move(part), [this](const auto& results) {
       --under_way_;

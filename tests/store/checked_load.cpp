@@ -222,6 +222,8 @@ void checked_load::read_back_next() {
     --under_way_;
     if (results)
       read_back_[key] = results->front().found ? number_of(results->front().found->value) : 0;
+    else
+      unread_.push_back(key);
     answered(0, key, made,
              results ? expected<store::op_result, store::store_error>{results->front()} : unexpected{results.error()});
     read_back_next();

@@ -197,9 +197,9 @@ private:
   std::string stop_etcd(const workload& load) {
     auto& member = etcd_->at(random_() % 3);
     member.stop();
-    load.await_progress(progress_in_fault, patience);
+    const auto killed = kill(load, false); // or nobody would need the register
     member.resume();
-    return "an etcd stopped";
+    return "an etcd stopped, and " + killed;
   }
   /// Its node gets a new disk, or gives the register up: alive or dead.
   std::string replace_register(const workload& load) {
@@ -291,7 +291,7 @@ int main(int argc, char** argv) {
                 found.violations.size());
     for (const auto& each : found.violations)
       std::printf("%s\n", each.c_str());
-    return found.violations.empty() ? 0 : 1;
+    return found.violations.empty() && found.undecided == 0 ? 0 : 1;
   } catch (const std::exception& error) {
     std::fprintf(stderr, "glocal-soak: %s\n", error.what());
     return 1;

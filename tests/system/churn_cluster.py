@@ -163,7 +163,7 @@ class Churn:
         self.forgetful |= {name for name, edge in self.instances.items() if edge == node and self.class_of(name)["stateful"]}
 
     def all_forgetful(self):
-        eventually(self.list_instances, "the store answers", 60)
+        self.list_instances()
         return self.forgetful | {name for name, edge in self.scaled if edge in self.out and self.class_of(name)["stateful"]}
 
     def signal(self, node, name):
@@ -447,7 +447,11 @@ class Churn:
         return f"{chosen['name']} to {wanted}"
 
     def list_instances(self):
-        listed = glocal_json("vnf", "instances")["instances"]
+        def answer():
+            done = glocal("vnf", "instances", "-o", "json", check=False)
+            return done.returncode == 0 and json.loads(done.stdout)
+
+        listed = eventually(answer, "the store lists the instances", 60)["instances"]
         self.scaled |= {(each["name"], each["node"]) for each in listed if each["made_for_scale"]}
         return listed
 
