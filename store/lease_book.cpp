@@ -57,6 +57,7 @@ std::vector<slot_id> lease_book::expire(timestamp now) {
     const auto held = leases_.find(id);
     return held == leases_.end() || held->second.is_over ? std::nullopt : std::optional{held->second.grant.expires_at};
   });
+  expired_ += over.size();
   for (const auto id : over) {
     const auto held = leases_.find(id);
     due.insert(held->second.slots.begin(), held->second.slots.end());

@@ -37,6 +37,8 @@ public:
   [[nodiscard]] std::vector<slot_id> expire(timestamp now);
   [[nodiscard]] bool empty() const noexcept { return leases_.empty(); }
   [[nodiscard]] std::size_t size() const noexcept { return leases_.size(); }
+  /// How many expire() has ended.
+  [[nodiscard]] std::uint64_t expired() const noexcept { return expired_; }
 
 private:
   struct held {
@@ -47,6 +49,7 @@ private:
   };
   std::map<lease_id, held> leases_;
   due_heap<lease_id, timestamp> dues_;
+  std::uint64_t expired_ = 0;
 };
 
 } // namespace glocal::store

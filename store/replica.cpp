@@ -156,9 +156,22 @@ void replica::flush_writes() {
     return;
   if (writes_.empty())
     wrote_ = time_;
-  const auto write = next_write_++;
-  writes_.push_back({write, log_.last().index});
-  out_.emplace_back(write_action{write, std::exchange(truncate_, {}), std::exchange(unwritten_, {})});
+  const auto write = [this](log_index last, entry_list entries) {
+    writes_.push_back({next_write_, last});
+    out_.emplace_back(write_action{next_write_++, std::exchange(truncate_, {}), std::move(entries)});
+  };
+  // Each is one record, which must fit a segment of the log: after a stall a turn may have any number of messages.
+  entry_list part;
+  std::size_t size = 0;
+  for (auto& entry : std::exchange(unwritten_, {})) {
+    size += entry->payload();
+    if (!part.empty() && (size > options_.message_bytes || part.size() == options_.message_entries)) {
+      write(entry->at.index - 1, std::exchange(part, {}));
+      size = entry->payload();
+    }
+    part.push_back(std::move(entry));
+  }
+  write(log_.last().index, std::move(part));
 }
 
 void replica::on(written_event& event) {

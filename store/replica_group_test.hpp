@@ -98,6 +98,7 @@ public:
   /// The number of what each node gave its disk last.
   std::map<node_name, std::uint64_t> last_writes;
   std::size_t snapshots = 0, staged_parts = 0, sent_parts = 0, messages = 0, most_leases_in_a_part = 0;
+  std::size_t most_entries_in_a_write = 0;
   /// What is sent to this node arrives with the next tick, of those that are so far apart.
   node_name far;
   std::chrono::milliseconds far_pause{20};
@@ -129,7 +130,10 @@ private:
     if (std::find(slow.begin(), slow.end(), by) == slow.end())
       todo_.emplace_back([this, by, write] { feed(by, written_event{write}); });
   }
-  void carry_out(const node_name& by, write_action& action) { written(by, action.write); }
+  void carry_out(const node_name& by, write_action& action) {
+    most_entries_in_a_write = std::max(most_entries_in_a_write, action.entries.size());
+    written(by, action.write);
+  }
   void carry_out(const node_name& by, stage_action& action) {
     ++staged_parts;
     auto& disk = disks[by];

@@ -1,5 +1,6 @@
 // What one replica promises, step by step. What several promise under faults is tests/sim.
 
+#include "store/replica_codec.hpp"
 #include "store/replica_group_test.hpp"
 
 #include <catch2/catch.hpp>
@@ -487,4 +488,14 @@ TEST_CASE("a member that should not hold the slot any more is not let in again")
   CHECK(version() == settled);
   CHECK(subject.primary() != "a");
   CHECK(subject.replicas.at("b")->known_view()->view.members == std::vector<member>{{"b", 1}, {"c", 1}, {"d", 1}});
+}
+
+TEST_CASE("leases that end together make no record that could not be read again") {
+  auto subject = whole_group();
+  for (lease_id id = 1; id <= limits::log_entries + 1; ++id)
+    (void)subject.ask("a", put(std::to_string(id), "v", id), {{id, 2000ms, {}}});
+  REQUIRE(subject.replicas.at("a")->table().entry_count() > limits::log_entries);
+  subject.run(3s);
+  CHECK(subject.replicas.at("a")->table().entry_count() == 0);
+  CHECK(subject.most_entries_in_a_write <= limits::log_entries);
 }

@@ -180,7 +180,9 @@ public:
   }
 
   expected<void, engine_failure> flush() override {
-    if (const auto status = db_->Flush({}); !status.ok())
+    rocksdb::FlushOptions options;
+    options.allow_write_stall = !std::exchange(has_flushed_, true); // a node's start must not wait for merges
+    if (const auto status = db_->Flush(options); !status.ok())
       return unexpected{failure("can't write", status)};
     return {};
   }
@@ -404,6 +406,7 @@ private:
   std::uint64_t incarnation_;
   /// By slot. rows() reads it, on any thread.
   std::array<std::atomic<bool>, limits::slots> is_moved_{};
+  bool has_flushed_ = false;
 };
 
 /// Not every file system can be written to past the kernel's cache.

@@ -83,6 +83,10 @@ log_record copy_record(const std::byte* at) {
 
 } // namespace
 
+bool segment_log::is_segment(std::string_view name) noexcept {
+  return name.ends_with(suffix);
+}
+
 std::size_t segment_log::max_payload_bytes() const noexcept {
   return options_.segment_bytes - header_bytes - record_header_bytes - alignment;
 }
@@ -98,6 +102,17 @@ expected<void, log_failure> segment_log::fail(log_failure why) {
   if (!failed_)
     failed_ = std::move(why);
   return unexpected{*failed_};
+}
+
+segment_log::slot_needs& segment_log::needs_of(slot_id slot) {
+  if (slot >= needs_.size())
+    needs_.resize(std::size_t{slot} + 1);
+  return needs_[slot];
+}
+
+void segment_log::note(segment& in, slot_id slot, log_index last) {
+  in.last.note(slot, last);
+  needs_of(slot).last = last;
 }
 
 // --- recovery ---
@@ -122,7 +137,7 @@ expected<void, log_failure> segment_log::recover(const std::function<void(log_re
   std::sort(names->begin(), names->end());
   std::vector<std::string> logs;
   for (const auto& name : *names) {
-    if (name.ends_with(suffix)) {
+    if (is_segment(name)) {
       logs.push_back(name);
     } else if (name.starts_with(spare_prefix)) {
       // It may be of any size, and half made: not worth a look.
@@ -179,8 +194,8 @@ expected<void, log_failure> segment_log::recover(const std::function<void(log_re
     contents = std::move(next);
     head = next_head;
   }
-  if (!segments_.empty() && segments_.back().end == header_bytes) {
-    // Nothing was ever synced to it: a node that is restarted again and again must not fill its disk with such.
+  // Nothing was ever synced to it: a node that is restarted again and again must not fill its disk with such.
+  if (segments_.size() > 1 && segments_.back().end == header_bytes) {
     if (auto removed = disk_->remove(name_of(segments_.back().sequence)); !removed)
       return removed;
     segments_.pop_back();
@@ -190,7 +205,12 @@ expected<void, log_failure> segment_log::recover(const std::function<void(log_re
     if (auto synced = disk_->sync(name_of(segments_.back().sequence)); !synced)
       return synced;
   // Never on in a segment with a torn tail: what is left of it behind new records could pass for records.
-  return roll();
+  if (auto rolled = roll(); !rolled || segments_.size() == 1 || segments_.front().end != header_bytes)
+    return rolled;
+  // The only one goes last: a disk without any has lost its log.
+  const auto unused = name_of(segments_.front().sequence);
+  segments_.pop_front();
+  return disk_->remove(unused);
 }
 
 /// @param end where its records end, if a later segment says so; else they end where the last group that is whole does.
@@ -201,7 +221,7 @@ expected<void, log_failure> segment_log::read_segment(const bytes& from, std::op
   auto& at = into.end;
   while (const auto found = find_record(within, at, into.sequence)) {
     auto record = copy_record(from.data() + at);
-    into.last.note(record.slot, record.last);
+    note(into, record.slot, record.last);
     recovered(std::move(record));
     at += found->size;
   }
@@ -275,8 +295,8 @@ void segment_log::make_ahead() {
 
 void segment_log::append(slot_id slot, log_index last, byte_view payload) {
   // It is back: what is released is its log of before, and what follows is needed again.
-  if (slot < released_.size() && released_[slot] == ~log_index{0}) {
-    released_[slot].reset();
+  if (auto& released = needs_of(slot).released; released == ~log_index{0}) {
+    released.reset();
     for (auto& each : segments_)
       each.last.forget(slot);
   }
@@ -332,7 +352,7 @@ expected<void, log_failure> segment_log::write_group(std::size_t first, std::siz
     return fail(synced.error());
   current.end += size;
   for (std::size_t i = first; i < first + count; ++i)
-    current.last.note(group_[i].slot, group_[i].last);
+    note(current, group_[i].slot, group_[i].last);
   if (spares_.empty() && 2 * current.end > current.size)
     make_ahead();
   return {};
@@ -341,12 +361,12 @@ expected<void, log_failure> segment_log::write_group(std::size_t first, std::siz
 expected<void, log_failure> segment_log::release(slot_id slot, log_index index) {
   if (failed_)
     return unexpected{*failed_};
-  if (slot >= released_.size())
-    released_.resize(std::size_t{slot} + 1);
-  released_[slot] = std::max(released_[slot].value_or(0), index);
+  auto& released = needs_of(slot).released;
+  released = std::max(released.value_or(0), index);
   const auto needed = [&](const segment& each) {
     return each.last.any([&](slot_id slot, log_index last) {
-      return slot >= released_.size() || !released_[slot] || *released_[slot] < last;
+      const auto& its = needs_[slot];
+      return !its.released || *its.released < std::min(last, its.last);
     });
   };
   while (segments_.size() > 1 && !needed(segments_.front())) {

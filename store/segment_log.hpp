@@ -51,6 +51,9 @@ public:
                                                                const segment_log_options& options,
                                                                const std::function<void(log_record)>& recovered);
 
+  /// Of the files on a disk. Once a log was opened there, one always is.
+  [[nodiscard]] static bool is_segment(std::string_view name) noexcept;
+
   /// Joins the group of the next sync. Of a slot that had left, this begins it anew. REQUIRES: payload.size() <=
   /// max_payload_bytes().
   void append(slot_id slot, log_index last, byte_view payload);
@@ -99,6 +102,12 @@ private:
     std::size_t end = 0, size = 0;
     slot_ends last;
   };
+  struct slot_needs {
+    /// It needs nothing up to here,
+    std::optional<log_index> released;
+    /// and nothing after its latest record's index: that was cut off, or is of its life before.
+    log_index last = 0;
+  };
   struct waiting {
     std::size_t begin = 0, size = 0;
     slot_id slot = 0;
@@ -115,6 +124,9 @@ private:
   [[nodiscard]] expected<void, log_failure> make_spares();
   [[nodiscard]] expected<void, log_failure> roll();
   void make_ahead();
+  [[nodiscard]] slot_needs& needs_of(slot_id slot);
+  /// A record is on the disk.
+  void note(segment& in, slot_id slot, log_index last);
   /// A name.
   [[nodiscard]] std::string next_spare();
   [[nodiscard]] expected<void, log_failure> write_group(std::size_t first, std::size_t count);
@@ -125,8 +137,8 @@ private:
   segment_log_options options_;
   /// Oldest first; the last one is written to.
   std::deque<segment> segments_;
-  /// By slot: up to where it needs nothing any more.
-  std::vector<std::optional<log_index>> released_;
+  /// By slot.
+  std::vector<slot_needs> needs_;
   std::vector<std::string> spares_;
   std::uint64_t next_spare_ = 0;
   /// The one that is being made, where the current segment is about to be full and there is no other.

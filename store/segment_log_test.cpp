@@ -338,3 +338,27 @@ TEST_CASE("segment_log keeps what it has once given back, also if that had never
   REQUIRE(again.log);
   CHECK(again.records.size() == 1);
 }
+
+TEST_CASE("a start that is cut short leaves a segment, or the next would take the log for lost") {
+  unsafe_files files;
+  REQUIRE(reopen(files).log);
+  for (std::size_t calls = 0; calls < 10; ++calls) {
+    files.calls_left = calls;
+    (void)reopen(files);
+    CHECK(std::ranges::any_of(files.files, [](const auto& file) { return segment_log::is_segment(file.first); }));
+  }
+  CHECK(files.files.size() == 1);
+}
+
+TEST_CASE("entries that were cut off keep no segment until their slot has come as far again") {
+  auto files = three_segments();
+  auto started = reopen(files);
+  started.log->append(1, 2, text("in the place of all from the second on"));
+  REQUIRE(started.log->sync());
+  if (const bool restarts = GENERATE(false, true); restarts)
+    started = reopen(files);
+  REQUIRE(started.log->release(1, 1));
+  CHECK(started.log->segment_count() > 3);
+  REQUIRE(started.log->release(1, 2));
+  CHECK(started.log->segment_count() == 1);
+}

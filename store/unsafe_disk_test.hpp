@@ -22,6 +22,14 @@ struct unsafe_files {
 
   static constexpr std::size_t sector_bytes = 512;
 
+  [[nodiscard]] std::unique_ptr<log_disk> open();
+  [[nodiscard]] bool takes_call() noexcept {
+    if (calls_left == 0)
+      return false;
+    if (calls_left)
+      --*calls_left;
+    return true;
+  }
   void lose_power(std::mt19937_64& rolls) {
     for (auto& [name, each] : files) {
       for (std::size_t at = 0; at < each.now.size(); at += sector_bytes)
@@ -94,14 +102,16 @@ public:
 
 private:
   expected<void, log_failure> call() {
-    if (files_.calls_left && (*files_.calls_left)-- == 0) {
-      files_.calls_left = 0;
+    if (!files_.takes_call())
       return unexpected{log_failure{"the disk is full; make room"}};
-    }
     return {};
   }
 
   unsafe_files& files_;
 };
+
+inline std::unique_ptr<log_disk> unsafe_files::open() {
+  return std::make_unique<unsafe_disk>(*this);
+}
 
 } // namespace glocal::store

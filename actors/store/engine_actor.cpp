@@ -29,10 +29,12 @@ double part_of(std::size_t done, const Items& all) noexcept {
 
 } // namespace
 
-engine_actor::engine_actor(caf::actor_config& config, std::shared_ptr<store::engine> engine,
+engine_actor::engine_actor(caf::actor_config& config, const store_storage& storage,
                            std::shared_ptr<engine_backlog> backlog)
-    : runtime::observed_actor{config, "store engine", "store/engine"}, engine_{std::move(engine)}, backlog_{std::move(
-                                                                                                       backlog)} {}
+    : runtime::observed_actor{config, "store engine", "store/engine"}, engine_{storage.engine},
+      writers_{storage.engine_writers}, backlog_{std::move(backlog)} {
+  ++*writers_;
+}
 
 caf::behavior engine_actor::make_behavior() {
   if (getf(is_detached_flag)) {
@@ -103,6 +105,8 @@ void engine_actor::apply() {
 /// Waits where the work with a group is ahead of its time. Done at once, it took a processor from each node for 0.3 s,
 /// all at the same time, and then each shard let go of its logs at once: writes waited for half a second.
 void engine_actor::take_time(double done) {
+  if (!getf(is_detached_flag))
+    return; // in a simulation nobody else would run meanwhile
   const auto next = [&] {
     if (!broken_.empty() || backlog_->is_awaited())
       return engine_pace::move::go_on;
@@ -230,6 +234,7 @@ void engine_actor::on_exit() {
   group_.clear();
   applied_.clear();
   staging_.clear();
+  --*writers_;
 }
 
 runtime::state_entries engine_actor::state_summary() const {

@@ -11,6 +11,7 @@
 #include "actors/store/engine_pace.hpp"
 #include "actors/store/messages.hpp"
 #include "actors/store/names.hpp"
+#include "actors/store/storage.hpp"
 #include "base/histogram.hpp"
 #include "runtime/observed.hpp"
 
@@ -26,8 +27,7 @@ class engine_actor final : public runtime::observed_actor {
 public:
   static constexpr std::chrono::seconds flush_after{30};
 
-  engine_actor(caf::actor_config& config, std::shared_ptr<store::engine> engine,
-               std::shared_ptr<engine_backlog> backlog);
+  engine_actor(caf::actor_config& config, const store_storage& storage, std::shared_ptr<engine_backlog> backlog);
 
   caf::behavior make_behavior() override;
   [[nodiscard]] runtime::state_entries state_summary() const override;
@@ -50,6 +50,7 @@ private:
   void arm_tick();
 
   std::shared_ptr<store::engine> engine_;
+  std::shared_ptr<std::atomic<int>> writers_;
   std::shared_ptr<engine_backlog> backlog_;
   std::vector<store::slot_write> group_;
   std::size_t group_bytes_ = 0;

@@ -28,6 +28,7 @@ public:
   void calm() noexcept { awaited_.fetch_sub(1, std::memory_order_relaxed); }
   /// The store ends: the engine does what is left at once, and the log waits for it no longer.
   void close() noexcept { is_closed_.store(true, std::memory_order_relaxed); }
+  [[nodiscard]] bool is_closed() const noexcept { return is_closed_.load(std::memory_order_relaxed); }
   /// Whether anybody waits for the engine, the log too.
   [[nodiscard]] bool is_awaited() const noexcept {
     return awaited_.load(std::memory_order_relaxed) > 0 || full() || is_closed();
@@ -39,8 +40,6 @@ public:
   }
 
 private:
-  [[nodiscard]] bool is_closed() const noexcept { return is_closed_.load(std::memory_order_relaxed); }
-
   static constexpr std::chrono::milliseconds step{1};
   const std::size_t limit_;
   std::atomic<std::size_t> bytes_{0};

@@ -72,6 +72,11 @@ caf::behavior log_actor::make_behavior() {
 }
 
 expected<std::unique_ptr<store::log_disk>, store::log_failure> log_actor::open_files() {
+  // However long the engine's last write takes: to give up would restart the node's other roles, too.
+  while (storage_.detached && *storage_.engine_writers > 1 && !backlog_->is_closed())
+    std::this_thread::sleep_for(open_pause);
+  if (*storage_.engine_writers > 1 || backlog_->is_closed())
+    return unexpected{store::log_failure{"the store's life before this one still waits for the disk"}};
   for (auto waited = 0ms;; waited += open_pause) {
     auto files = storage_.open_log();
     if (files || !storage_.detached || waited >= open_patience)
@@ -86,13 +91,16 @@ caf::result<messages::loaded_slots> log_actor::load(const std::vector<store::slo
   auto files = open_files();
   if (!files)
     return refuse(files.error().message);
+  // That life may have applied more than it flushed, and segments go for all that the engine has.
+  if (const auto flushed = engine.flush(); !flushed)
+    return refuse(flushed.error().message);
   const auto names = (*files)->list();
   if (!names)
     return refuse(names.error().message);
   const auto known = engine.has_log();
   if (!known)
     return refuse(known.error().message);
-  if (*known && names->empty())
+  if (*known && std::ranges::none_of(*names, store::segment_log::is_segment))
     return refuse("this node's log is gone, and with it writes it had confirmed; wipe the node's directory, and it "
                   "gets its slots from the others");
   messages::loaded_slots out;
@@ -126,6 +134,7 @@ caf::result<messages::loaded_slots> log_actor::load(const std::vector<store::slo
     all.insert(slot);
   for (store::slot_id slot = 0; slot < storage_.slot_count; ++slot)
     all.insert(slot);
+  std::vector<messages::log_release> unneeded;
   auto room = storage_.memory_bytes;
   for (const auto slot : all) {
     // The last slots have room for their small tables, too.
@@ -138,8 +147,7 @@ caf::result<messages::loaded_slots> log_actor::load(const std::vector<store::slo
     if (!joined)
       return refuse(joined.error());
     const bool held = here.contains(slot) || durable != 0 || !joined->log.empty();
-    if (auto released = log_->release(slot, held ? durable : ~store::log_index{0}); !released)
-      return refuse(released.error().message);
+    unneeded.push_back({slot, held ? durable : ~store::log_index{0}});
     if (held)
       out.slots.emplace(slot, std::move(*joined));
   }
@@ -147,6 +155,10 @@ caf::result<messages::loaded_slots> log_actor::load(const std::vector<store::slo
     log_->append(mark.slot, mark.last, mark.payload);
   if (auto synced = log_->sync(); !synced)
     return refuse(synced.error().message);
+  // After the marks: without its beginning, a void log can't be told from one that continues the state.
+  for (const auto& each : unneeded)
+    if (auto released = log_->release(each.slot, each.index); !released)
+      return refuse(released.error().message);
   return out;
 }
 

@@ -19,9 +19,6 @@ namespace {
 
 using spare_time_atom = caf::atom_constant<caf::atom("spareTime")>;
 
-/// Messages between replicas are put together up to it; one that is larger goes alone, and still fits a frame.
-constexpr std::size_t replica_frame_bytes = std::size_t{640} << 10;
-
 /// Each write to the log is followed by time for one in so many of the backups that have put something off, the longest
 /// waiting first: a slot then applies several entries at once.
 constexpr std::size_t turns_put_off = 8;
@@ -31,6 +28,8 @@ std::size_t size_of(const store::slot_write& write) {
   for (const auto& change : write.mutations)
     if (const auto* put = std::get_if<store::put_entry>(&change))
       total += store::framing_bytes + payload_bytes(put->entry);
+    else if (const auto* erase = std::get_if<store::erase_entry>(&change))
+      total += store::framing_bytes + erase->key.size();
     else
       total += store::framing_bytes;
   return total;
@@ -84,10 +83,16 @@ caf::behavior shard_actor::make_behavior() {
       [this](runtime::peer_down_atom, const std::string& node, const std::string&) {
         auto& gone = neighbour_of(node);
         gone.heard = {};
-        gone.is_there = false;
+        gone.is_there = gone.awaits_room = false;
+        gone.outbox.drop_held();
         gone.rounds.forget();
         gone.broke = now_;
         suspect(node);
+      },
+      [this](runtime::writable_atom, const std::string& node) {
+        auto& known = neighbour_of(node);
+        known.awaits_room = false;
+        retry_held(known);
       },
       [this](const messages::snapshot_slot& asked) {
         return messages::slot_snapshot{std::make_shared<const store::checkpoint>(at(asked.slot).replica.committed())};
@@ -220,6 +225,7 @@ void shard_actor::suspect(const store::node_name& node) {
 void shard_actor::greet_neighbours(store::timestamp now) {
   for (auto& [node, known] : neighbours_) {
     known.rounds.tick();
+    retry_held(known);
     if (std::exchange(known.is_there, false)) {
       known.heard = now;
       for (const auto& slot : slots_)
@@ -392,7 +398,7 @@ void shard_actor::carry_out(held_slot& slot, store::replica_action& action) {
         } else if constexpr (std::is_same_v<kind, store::release_action>) {
           send(around_.log, messages::log_release{id, what.index});
         } else if constexpr (std::is_same_v<kind, store::send_action>) {
-          receiver_of(what.message, slot).waiting.push_back(std::move(what.message));
+          receiver_of(what.message, slot).outbox.add(std::move(what.message));
         } else if constexpr (std::is_same_v<kind, store::confirm_action>) {
           for (auto* other : slot.others)
             other->rounds.add(id, what.confirm);
@@ -438,39 +444,25 @@ shard_actor::neighbour& shard_actor::receiver_of(const store::replica_message& m
 void shard_actor::send_to_replicas() {
   for (auto& [node, known] : neighbours_) {
     ask_to_confirm(node, known.rounds);
-    auto& waiting = known.waiting;
-    if (!std::exchange(known.greets, false) && waiting.empty())
+    if (!std::exchange(known.greets, false) && !known.outbox.has_fresh())
       continue;
     known.sent = now_;
-    const auto send_frame = [&, &to = node](const std::vector<store::replica_message>& messages) {
-      // What is lost, replicas send again.
-      (void)runtime::cast(this, around_.transport, {to, std::string{store_node_name}},
-                          frame(store::frame_kind::replica_messages, messages));
-    };
-    std::vector<store::replica_message> part;
-    std::size_t size = 0;
-    // Mostly all of it fits one frame, and stays where it is.
-    for (auto& message : waiting)
-      size += payload_bytes(message);
-    if (size <= replica_frame_bytes) {
-      send_frame(waiting);
-      waiting.clear();
-      continue;
-    }
-    size = 0;
-    for (auto& message : waiting) {
-      const auto bytes = payload_bytes(message);
-      if (!part.empty() && size + bytes > replica_frame_bytes) {
-        send_frame(part);
-        part.clear();
-        size = 0;
-      }
-      size += bytes;
-      part.push_back(std::move(message));
-    }
-    send_frame(part);
-    waiting.clear();
+    const bool needs_room = known.outbox.send(now_, [this, &to = node](const replica_outbox::message_list& some) {
+      return runtime::cast(this, around_.transport, {to, std::string{store_node_name}},
+                           frame(store::frame_kind::replica_messages, some));
+    });
+    if (now_ - known.heard >= forgotten_after)
+      known.outbox.drop_held(); // what is lost, replicas send again
+    else if (needs_room && !std::exchange(known.awaits_room, true))
+      runtime::when_writable(this, around_.transport, node);
   }
+}
+
+void shard_actor::retry_held(neighbour& to) {
+  if (!to.outbox.holds_some())
+    return;
+  to.outbox.retry(now_);
+  end_turn_later();
 }
 
 void shard_actor::ask_to_confirm(const store::node_name& node, store::confirm_rounds& rounds) {
@@ -503,7 +495,8 @@ void shard_actor::on_installed(const messages::engine_installed& done) {
       log_.records.push_back(record);
     }
   }
-  end_turn_later();
+  // At once: a release that came before the mark could leave an end of the old log that passes for the new one.
+  end_turn();
 }
 
 /// What the node does not know yet.

@@ -23,6 +23,7 @@
 #include "actors/store/engine_backlog.hpp"
 #include "actors/store/group_gate.hpp"
 #include "actors/store/messages.hpp"
+#include "actors/store/replica_outbox.hpp"
 #include "actors/store/row_reader.hpp"
 #include "runtime/observed.hpp"
 #include "runtime/transport.hpp"
@@ -144,6 +145,7 @@ private:
   void send_to_engine();
   void tell(held_slot& slot);
   void send_to_replicas();
+  void retry_held(neighbour& to);
   [[nodiscard]] neighbour& neighbour_of(const store::node_name& node);
   [[nodiscard]] neighbour& receiver_of(const store::replica_message& message, const held_slot& from);
   void ask_to_confirm(const store::node_name& node, store::confirm_rounds& rounds);
@@ -221,7 +223,9 @@ private:
     std::optional<store::timestamp> broke;
     /// It is to be told something, or at least that we are there.
     bool greets = false;
-    std::vector<store::replica_message> waiting;
+    /// It has asked to be told when the connection has room.
+    bool awaits_room = false;
+    replica_outbox outbox;
     store::confirm_rounds rounds;
   };
   std::map<store::node_name, neighbour> neighbours_;

@@ -5,6 +5,7 @@
 #include "store/log_disk.hpp"
 #include "store/segment_log.hpp"
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -14,6 +15,8 @@ namespace glocal::actors {
 struct store_storage {
   /// Opened by the caller, so that what is wrong with its directory is said at start.
   std::shared_ptr<store::engine> engine;
+  /// How many actors write to it. Who starts the store again on the same engine hands the same count on.
+  std::shared_ptr<std::atomic<int>> engine_writers = std::make_shared<std::atomic<int>>(0);
   /// Of the cluster.
   store::slot_id slot_count = 0;
   /// Called whenever the store starts, by the thread that will use the files.

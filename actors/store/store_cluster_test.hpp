@@ -95,6 +95,8 @@ public:
     std::shared_ptr<glocal::store::memory_disk> register_disk = std::make_shared<glocal::store::memory_disk>();
     caf::actor register_server, node, client, placement;
     std::shared_ptr<slot_meters> meters;
+    /// May change what the node starts with.
+    std::function<void(store_node_settings&, store_storage&)> equip;
 
     void wipe() {
       disks.wipe();
@@ -147,8 +149,10 @@ public:
     start_register_server(host);
     if (!is_embedded)
       settings.config_register = process_register::factory(registers);
-    host.node =
-        sim.own(sim.system().spawn<store_node>(settings, host.transport, host.disks.storage(ring->slot_count())));
+    auto storage = host.disks.storage(ring->slot_count());
+    if (host.equip)
+      host.equip(settings, storage);
+    host.node = sim.own(sim.system().spawn<store_node>(settings, host.transport, std::move(storage)));
     host.transport.directory->add(std::string{store_node_name}, host.node);
     host.client = add_client(host.transport);
     placement_settings where;
@@ -172,6 +176,12 @@ public:
         sim.network().disconnect(name, other);
     sim.network().disconnect(name, "e1");
     sim.run();
+  }
+  /// The node's actors of this kind handle nothing until simulation::release_all().
+  void hold_back(const std::string& name, std::string_view kind) {
+    for (const auto& record : sim.observatory().snapshot())
+      if (const auto& node = hosts.at(name).node; node && record.parent == node.id() && record.kind == kind)
+        sim.hold_back(record.id);
   }
   /// Starts one operation; the result appears when the simulation has run far enough.
   std::shared_ptr<std::optional<expected<glocal::store::op_result, glocal::store::store_error>>>

@@ -270,3 +270,11 @@ TEST_CASE("whatever befalls a node, the renewals of a shared lease tell the trut
 
 } // namespace
 } // namespace glocal::actors
+
+TEST_CASE_METHOD(leasing_cluster, "a lease that runs out is counted") {
+  REQUIRE(at(1, lease_action::grant) == "ok");
+  REQUIRE(hangs_row(1, "leader"));
+  CHECK(state("store node", "leases_expired") == "0");
+  sim.advance(2 * ttl);
+  CHECK(state("store node", "leases_expired") == "1");
+}

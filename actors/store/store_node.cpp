@@ -52,10 +52,10 @@ caf::behavior store_node::make_behavior() {
   auto self = caf::actor_cast<caf::actor>(this);
   if (storage_.detached) {
     log_ = spawn<log_actor, caf::detached + caf::linked>(storage_, backlog_, gate_, syncs_);
-    engine_ = spawn<engine_actor, caf::detached + caf::linked>(storage_.engine, backlog_);
+    engine_ = spawn<engine_actor, caf::detached + caf::linked>(storage_, backlog_);
   } else {
     log_ = spawn<log_actor, caf::linked>(storage_, backlog_, gate_, syncs_);
-    engine_ = spawn<engine_actor, caf::linked>(storage_.engine, backlog_);
+    engine_ = spawn<engine_actor, caf::linked>(storage_, backlog_);
   }
   const auto copies = std::min(settings_.replicas, settings_.ring->nodes().size());
   register_ = spawn<register_actor, caf::linked>(register_settings{settings_.ring, copies, settings_.config_register},
@@ -145,7 +145,7 @@ store_node::answer store_node::on_batch(byte_view body) {
     return runtime::make_error(runtime::transport_errc::malformed);
   if (!ready_)
     return batch_refusal(store_error::unavailable);
-  if (batches_.size() >= settings_.max_requests)
+  if (batches_.size() >= settings_.max_requests || batch_bytes_ >= settings_.max_request_bytes)
     return batch_refusal(store_error::overloaded);
   const auto request = new_request();
   joined_batch joined;
@@ -178,6 +178,7 @@ store_node::answer store_node::on_batch(byte_view body) {
   joined.came = now();
   joined.promise = make_response_promise();
   const auto promise = joined.promise;
+  batch_bytes_ += joined.asked->body.size();
   batches_.emplace(request, std::move(joined));
   send_to_shards(inputs);
   return promise;
@@ -362,6 +363,7 @@ void store_node::finish_part(store::request_id part, store::slot_id slot, batch_
   if (--joined.open > 0)
     return;
   joined.promise.deliver(frame(frame_kind::batch_reply, node_answer{std::move(joined.answer)}));
+  batch_bytes_ -= joined.asked->body.size();
   batches_.erase(batch);
 }
 
@@ -450,7 +452,7 @@ runtime::state_entries store_node::state_summary() const {
           {"erases", std::to_string(counters_.erases)},
           {"scans", std::to_string(counters_.scans)},
           {"conflicts", std::to_string(counters_.conflicts)},
-          {"leases_expired", std::to_string(counters_.leases_expired)},
+          {"leases_expired", std::to_string(leases_.expired())},
           {"backlog_bytes", std::to_string(backlog_->bytes())},
           {"disk_is_slow", has_slow_disk() ? "1" : "0"},
           {"disk", disk_state()}};

@@ -62,6 +62,8 @@ struct store_node_settings {
   std::chrono::milliseconds leave_after{60'000};
   /// Frames under way; beyond it clients are told overloaded.
   std::size_t max_requests = 8192;
+  /// ... and beyond so many bytes of them. While the log stands still, each is in memory three times.
+  std::size_t max_request_bytes = std::size_t{256} << 20;
   /// Watches one client node may have open here.
   std::size_t max_streams_per_client = 1024;
   /// What is counted of each slot; outlives the actor. Nothing is where it is null.
@@ -301,6 +303,7 @@ private:
   static constexpr store::request_id most_parts = store::limits::batch_operations;
   store::request_id next_id_ = 0;
   batch_table batches_;
+  std::size_t batch_bytes_ = 0;
   std::map<store::request_id, joined_lease> renewals_;
   std::map<store::request_id, open_scan> scans_;
   std::map<store::request_id, caf::response_promise> snapshots_;

@@ -143,6 +143,7 @@ struct daemon::parts {
   runtime::transport transport;
   std::shared_ptr<const store::hash_ring> ring;
   std::shared_ptr<store::engine> engine;
+  std::shared_ptr<std::atomic<int>> engine_writers = std::make_shared<std::atomic<int>>(0);
   /// Of a register in etcd, or of a store that is there; null without one.
   std::shared_ptr<store::etcd_client> etcd;
   /// UDP 4342, for both who speak LISP; with the role `lisp` from the start, else when the edge's xTR wants it.
@@ -452,6 +453,7 @@ std::vector<runtime::child_spec> daemon::parts::node_children() {
         settings.config_register = actors::register_in_etcd(etcd, config.name);
       actors::store_storage storage;
       storage.engine = engine;
+      storage.engine_writers = engine_writers;
       storage.slot_count = ring->slot_count();
       storage.memory_bytes = store_memory_bytes();
       storage.log.has_spares_at_once = config.store.reserve_mib > 0;
