@@ -130,7 +130,7 @@ TEST_CASE("a bug while datagrams are answered is told, and then nothing is answe
   CHECK(answers.empty());
 }
 
-TEST_CASE("a locator that comes back while its change is being written has the last word") {
+TEST_CASE("the latest Map-Register has the last word, whatever is under way") {
   world w;
   const auto say = [&](std::uint64_t nonce, std::string_view rloc) {
     const auto message =
@@ -139,9 +139,19 @@ TEST_CASE("a locator that comes back while its change is being written has the l
     datagram_batch answers;
     w.nodes.at("l1")->server->handle({&one, 1}, 0, answers);
   };
-  say(1, "10.0.3.2");
-  if (const bool is_stored = GENERATE(false, true); is_stored)
+  SECTION("a change, which it takes back") {
+    say(1, "10.0.3.2");
+    if (const bool is_stored = GENERATE(false, true); is_stored)
+      w.table->run_until_idle();
+  }
+  SECTION("a renewal that comes too late") {
+    say(1, "10.0.4.2");
     w.table->run_until_idle();
+    w.advance(std::chrono::seconds{61});
+    const auto* known = w.server().database().find({0, {ip("192.168.1.0"), 24}});
+    REQUIRE(known != nullptr);
+    w.table->revoke_lease(known->from.front().lease, [](const auto&) {});
+  }
   say(2, "10.0.4.2");
   say(3, "10.0.3.2");
   w.table->run_until_idle();
