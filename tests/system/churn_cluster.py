@@ -163,7 +163,7 @@ class Churn:
         self.forgetful |= {name for name, edge in self.instances.items() if edge == node and self.class_of(name)["stateful"]}
 
     def all_forgetful(self):
-        self.list_instances()
+        eventually(self.list_instances, "the store answers", 60)
         return self.forgetful | {name for name, edge in self.scaled if edge in self.out and self.class_of(name)["stateful"]}
 
     def signal(self, node, name):
