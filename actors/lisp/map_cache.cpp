@@ -87,11 +87,10 @@ void map_cache::find(const instance_prefix& host, time_point now, map_cache_effe
     out.absent.push_back(host);
     return;
   }
-  if (entries_.size() >= max_eids && !by_nonce_.empty())
-    forget(by_nonce_.begin()->second, out);
   auto& made = *entries_.try_emplace(host).first;
   made.second.delegated = delegated->first;
   ask(made, now, out);
+  trim(out);
 }
 
 bool map_cache::can_subscribe(const instance_prefix& eid) const {
@@ -176,6 +175,7 @@ void map_cache::on_reply(const map_reply& message, time_point now, map_cache_eff
     go_on_with(*answer, eid, !was_known, now, out);
   else if (was_known) // nothing holds for all of it any more
     forget(eid, out);
+  trim(out);
 }
 
 void map_cache::go_on_with(entries::value_type& answer, const instance_prefix& asked, bool is_new, time_point now,
@@ -214,6 +214,7 @@ void map_cache::on_notify(const map_notify& message, const datagram_view& in, ti
   const auto subscribed = about->first;
   if (auto* answer = learn(subscribed, message.records, now, out))
     go_on_with(*answer, subscribed, false, now, out);
+  trim(out);
 }
 
 /// Nobody has to prove that he may send one: all it leads to is that we ask.
@@ -270,10 +271,6 @@ map_cache::entries::value_type* map_cache::learn(const instance_prefix& about,
         return nullptr;
       continue;
     }
-    if (entries_.size() > max_eids) {
-      ++counters_.refused;
-      continue;
-    }
     auto& known = *entries_.try_emplace(eid).first;
     auto& state = known.second;
     state.delegated = delegated;
@@ -304,6 +301,13 @@ void map_cache::forget(const instance_prefix& eid, map_cache_effects& out) {
     out.known.push_back({eid, std::nullopt});
   by_nonce_.erase(at->second.nonce);
   entries_.erase(at);
+}
+
+void map_cache::trim(map_cache_effects& out) {
+  while (entries_.size() > max_eids) {
+    const auto oldest = std::ranges::min_element(entries_, {}, [](const auto& one) { return one.second.asked; })->first;
+    forget(oldest, out);
+  }
 }
 
 void map_cache::tick(time_point now, map_cache_effects& out) {

@@ -97,6 +97,8 @@ private:
   entries::value_type* learn(const instance_prefix& about, const std::vector<mapping_record>& records, time_point now,
                              map_cache_effects& out);
   void forget(const instance_prefix& eid, map_cache_effects& out);
+  /// Cost: O(max_eids) for each that gives way.
+  void trim(map_cache_effects& out);
 
   const map_cache_settings settings_;
   const site_table sites_;

@@ -235,4 +235,15 @@ TEST_CASE("an answer that withdraws what it has just said leaves nothing") {
   CHECK(it.cache.size() == 0);
 }
 
+TEST_CASE("a full map-cache makes room for a new prefix") {
+  lab it;
+  for (std::uint32_t i = 0; i <= map_cache::max_eids; ++i) {
+    it.other.now += 100ms;
+    const auto host = to_string(ip_address::v4(0xc0a8'0000 + 4 * i));
+    it.registered(host + "/30", "10.0.3.2");
+    REQUIRE(std::ranges::count(it.find(host), host + "/30 10.0.3.2") == 1);
+  }
+  CHECK(it.cache.size() == map_cache::max_eids);
+}
+
 } // namespace glocal::lisp

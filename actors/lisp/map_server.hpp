@@ -276,7 +276,7 @@ private:
   std::map<std::string, time_point> missed_servers_;
   /// How many subscriptions each node has to tell.
   std::map<std::string, std::size_t> served_by_;
-  /// Those with news that could not be written.
+  /// Those with news that could not be written, or sent.
   std::set<std::string> delayed_news_;
 
   std::unordered_map<std::uint64_t, pending_work> pending_;

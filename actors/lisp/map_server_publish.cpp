@@ -146,6 +146,10 @@ void map_server::publish(const std::vector<std::string>& keys, effects& out) {
     const auto at = subscriptions_.find(key);
     if (at == subscriptions_.end() || at->second.busy || at->second.news.empty())
       continue;
+    if (unacknowledged_.size() >= max_unacknowledged) {
+      delayed_news_.insert(key);
+      continue;
+    }
     auto& to = at->second;
     // The nonces are written before they are used, so that whoever takes over goes on behind them.
     auto next = to.what;
@@ -194,6 +198,10 @@ void map_server::send_publications(const publication& done, time_point now, effe
     return;
   auto nonce = done.first_nonce;
   for (const auto& [prefix, so_far] : done.news) {
+    if (unacknowledged_.size() >= max_unacknowledged) {
+      add(subscriptions_.at(done.key).news, prefix, so_far);
+      continue;
+    }
     const instance_prefix eid{to.tenant, prefix};
     mapping_record record;
     if (database_.find(eid) != nullptr || prefix == to.eid) {

@@ -274,4 +274,20 @@ TEST_CASE("changes made by others than xTRs are pushed too, by every node to tho
   CHECK(only<map_request>(w.sent("l2")).smr);
 }
 
+TEST_CASE("news beyond what may be unacknowledged is told later") {
+  constexpr std::size_t subscribers = 200, at_once = 255;
+  static_assert(subscribers * 2 * at_once > map_server::max_unacknowledged);
+  world w;
+  for (std::uint8_t id = 1; id <= subscribers; ++id, w.now += 1s)
+    (void)w.receive(acknowledged(only<map_notify>(w.receive(encapsulated(subscription("192.168.0.0/16", 100, id))))));
+  for (const std::string net : {"192.168.1.", "192.168.2."}) {
+    std::vector<mapping_record> records;
+    for (std::size_t i = 0; i < at_once; ++i)
+      records.push_back(record_of(net + std::to_string(i) + "/32", {locator_at("10.0.4.2")}));
+    (void)w.registered(register_of(records), "10.0.4.2");
+  }
+  w.advance(20s);
+  CHECK(w.server().counters().given_up == subscribers * 2 * at_once); // each was tried
+}
+
 } // namespace glocal::lisp
