@@ -186,3 +186,19 @@ TEST_CASE("a program that is never ready is not left running") {
   CHECK(node::run_checked({.argv = {"flock", "--wait", "20", held, "true"}}));
   std::filesystem::remove_all(directory);
 }
+
+TEST_CASE("the next edge ends a program that was still starting") {
+  const auto directory = std::filesystem::temp_directory_path() / ("ddos-filter-test5-" + std::to_string(::getpid()));
+  const auto held = (directory / "held").string(), begun = (directory / "begun").string();
+  std::filesystem::create_directories(directory);
+  REQUIRE(node::run_checked({.argv = {"mkfifo", begun}}));
+  std::jthread former{[&] {
+    (void)node::memif_driver{directory}.start(
+        {"idle", "flock " + held + " sh -c 'echo >" + begun + "; sleep 60' sh", 0, 30s});
+  }};
+  REQUIRE(node::run_checked({.argv = {"cat", begun}}));
+  CHECK(node::memif_driver{directory}.stop_all().has_value());
+  CHECK(node::run_checked({.argv = {"flock", "--wait", "10", held, "true"}}));
+  former.join();
+  std::filesystem::remove_all(directory);
+}

@@ -116,6 +116,7 @@ public:
   expected<started_vnf, std::string> start(const model::vnf_instance& instance, const model::vnf_class&) override {
     if (broken.contains(instance.name))
       return unexpected{std::string{"no such image"}};
+    on_start();
     running.insert(instance.name);
     started_vnf out;
     out.in.device = out.out.device = devices[instance.name] = instance.name + "#" + std::to_string(++starts);
@@ -147,6 +148,7 @@ public:
   std::set<std::string> running, broken, dead;
   std::map<std::string, std::string> states, devices;
   std::vector<surviving_vnf> survivors;
+  std::function<void()> on_start = [] {};
   bool takes_state = true;
   std::size_t starts = 0;
 };

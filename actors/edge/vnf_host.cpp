@@ -110,6 +110,8 @@ void vnf_host::instantiate(const model::instantiate_request& wanted, reply_promi
   const auto& name = wanted.instance.name;
   if (wanted.instance.node != settings_.node)
     return tell(promise, {std::nullopt, "this is node " + settings_.node});
+  if (name.find('/') != std::string::npos)
+    return tell(promise, {std::nullopt, "'" + name + "' is no name of an instance"});
   if (ending_.contains(name) || leaving_.contains(name))
     return tell(promise, {std::nullopt, name + " has not ended here yet"});
   if (const auto reading = judged_.find(name); reading != judged_.end())
@@ -133,11 +135,11 @@ void vnf_host::instantiate(const model::instantiate_request& wanted, reply_promi
     return;
   }
   enter(wanted.instance, wanted.vnf_class);
-  calls_.start(wanted, [this, name, tags = wanted.tags, promise](driver_answer& answer) {
+  settings_.tags->keep(name, wanted.tags); // before it runs: the next process would adopt it as it is
+  calls_.start(wanted, [this, name, promise](driver_answer& answer) {
     if (!answer.failure.empty())
       return fail(name, answer.failure, promise);
     answer.started.in.is_new_function = true;
-    settings_.tags->keep(name, tags);
     open_arms(name, std::move(answer.started), promise);
   });
 }
@@ -430,6 +432,7 @@ void vnf_host::fail(const std::string& name, const std::string& why, reply_promi
   spdlog::error("instance {} could not be started: {}", name, why);
   close_arms(name);
   hosted_.erase(name);
+  settings_.tags->keep(name, {});
   calls_.stop(name, [](const driver_answer&) {});
   tell(promise, {std::nullopt, why});
 }

@@ -18,6 +18,7 @@ struct mano_edge {
   caf::actor client, supervisor;
   recorded_switch fast_path;
   std::shared_ptr<imagined_driver> driver = std::make_shared<imagined_driver>();
+  std::shared_ptr<path_tags> tags = std::make_shared<path_tags>();
 };
 
 struct mano_world {
@@ -80,6 +81,7 @@ struct mano_world {
       settings.rloc = rloc;
       settings.lease = lease;
       settings.first_port = 8;
+      settings.tags = edge.tags;
       settings.detached_driver = false;
       settings.checks_functions = checks_functions;
       return parent.spawn<vnf_host>(settings, edge.driver, edge.fast_path.statistics(), supervisor, edge.client,

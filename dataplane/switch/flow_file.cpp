@@ -19,7 +19,7 @@ namespace {
 constexpr std::array<char, 8> magic{'g', 'l', 'o', 'c', 'a', 'l', 'F', 'F'};
 /// Rises with every change of the records below or of what their numbers mean.
 constexpr std::uint32_t format_version = 3;
-constexpr std::size_t header_bytes = 4096;
+constexpr std::size_t header_bytes = 4096, redo_at = 2048;
 /// A seal is never 0, which is what a record that is being written has.
 constexpr std::uint32_t seal_bit = 1;
 
@@ -75,6 +75,8 @@ struct flow_file::header {
   std::uint64_t checksum = 0;
   /// Flow records at or above were never written.
   std::uint64_t high_water = 0;
+  /// Which path the redo record is for, while that is sealed.
+  std::uint64_t redo_slot = 0;
 
   [[nodiscard]] std::uint64_t sum() const noexcept { return hash_bytes(this, offsetof(header, checksum)); }
   [[nodiscard]] bool is_of_this_format() const noexcept;
@@ -203,6 +205,9 @@ bool flow_file::open(const flow_file_config& config, std::size_t bytes, const he
   is_kept_ = true;
   if (cold_ == cold_start::no) {
     flows_to_read_ = static_cast<std::uint32_t>(std::min(found.high_water, found.flows));
+    if (redo().seal == seal_of(redo()) && found.redo_slot < found.paths)
+      write_sealed(path_at(static_cast<std::uint32_t>(found.redo_slot)), redo().body);
+    unseal(redo());
     return true;
   }
   if (!memory_.is_new() && !memory_.clear()) {
@@ -216,6 +221,9 @@ bool flow_file::open(const flow_file_config& config, std::size_t bytes, const he
 
 flow_file::header& flow_file::head() const noexcept {
   return *std::launder(reinterpret_cast<header*>(memory_.data()));
+}
+flow_file::path_record& flow_file::redo() const noexcept {
+  return *std::launder(reinterpret_cast<path_record*>(memory_.data() + redo_at));
 }
 flow_file::flow_record& flow_file::flow_at(std::uint32_t index) const noexcept {
   return std::launder(reinterpret_cast<flow_record*>(memory_.data() + flow_records_at_))[index];
@@ -325,7 +333,11 @@ void flow_file::write_path(std::uint32_t slot, const path_program& program, std:
     body.each[i] = {stored_address::of(hop.rloc), static_cast<std::uint8_t>(hop.local ? 1 : 0),
                     shifted(hop.in_arm, -first_arm_), shifted(hop.out_arm, -first_arm_), hop.vlan};
   }
+  // Twice, so that one is whole at any time: with a path all its flows would be lost.
+  head().redo_slot = slot;
+  write_sealed(redo(), body);
   write_sealed(path_at(slot), body);
+  unseal(redo());
 }
 
 void flow_file::erase_path(std::uint32_t slot) noexcept {

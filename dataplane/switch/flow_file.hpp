@@ -91,6 +91,7 @@ private:
 
   [[nodiscard]] bool open(const flow_file_config& config, std::size_t bytes, const header& wanted);
   [[nodiscard]] header& head() const noexcept;
+  [[nodiscard]] path_record& redo() const noexcept;
   [[nodiscard]] flow_record& flow_at(std::uint32_t index) const noexcept;
   [[nodiscard]] path_record& path_at(std::uint32_t slot) const noexcept;
 

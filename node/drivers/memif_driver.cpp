@@ -20,7 +20,8 @@ constexpr auto stop_patience = 5s;
 constexpr const char* launch = R"(
 ready=$0.$$.ready; command=$1; shift
 rm -f "$ready"; mkfifo -m 600 "$ready" || exit 1
-( setsid sh -c "echo \$\$ >\"\$0.session\"; exec $command \"\$@\"" "$0" "$@" --ready "$ready" </dev/null >>"$0.log" 2>&1
+( setsid sh -c "cut -d' ' -f1,22 /proc/\$\$/stat >\"\$0.session\"; exec $command \"\$@\"" \
+    "$0" "$@" --ready "$ready" </dev/null >>"$0.log" 2>&1
   [ -p "$ready" ] && echo >"$ready" ) >/dev/null 2>&1 &
 read -r pid <"$ready"; rm -f "$ready"; echo "$pid")";
 
@@ -68,7 +69,6 @@ expected<started_instance, driver_error> memif_driver::start(const function_spec
                    .timeout = spec.patience});
   pid_t session = 0;
   std::ifstream{path_of(spec.name, ".session")} >> session;
-  std::filesystem::remove(path_of(spec.name, ".session"), failure);
   if (!said) {
     if (session > 1) // it has left the group that a time-out kills
       ::kill(-session, SIGKILL);
@@ -89,6 +89,7 @@ expected<started_instance, driver_error> memif_driver::start(const function_spec
 
 expected<void, driver_error> memif_driver::stop(std::string_view name) {
   const auto record = path_of(name, ".pid");
+  std::error_code failure;
   if (const auto process = read_process(record); process && node::alive(*process)) {
     ::kill(process->pid, SIGTERM);
     const auto until = std::chrono::steady_clock::now() + stop_patience;
@@ -97,7 +98,10 @@ expected<void, driver_error> memif_driver::stop(std::string_view name) {
     if (node::alive(*process))
       ::kill(process->pid, SIGKILL);
   }
-  std::error_code failure;
+  // One that was still starting when its edge ended has no other record.
+  if (const auto leader = read_process(path_of(name, ".session"));
+      leader && leader->pid > 1 && node::alive(*leader) && !std::filesystem::exists(record, failure))
+    ::kill(-leader->pid, SIGKILL);
   for (const auto* what : {".pid", ".session", ".in", ".out"})
     std::filesystem::remove(path_of(name, what), failure);
   return {};
@@ -105,10 +109,11 @@ expected<void, driver_error> memif_driver::stop(std::string_view name) {
 
 expected<void, driver_error> memif_driver::stop_all(const std::set<std::string>& spared) {
   std::error_code failure;
-  std::vector<std::string> names;
+  std::set<std::string> names;
   for (const auto& entry : std::filesystem::directory_iterator{records_, failure})
-    if (entry.path().extension() == ".pid" && !spared.contains(entry.path().stem()))
-      names.push_back(entry.path().stem().string());
+    if (const auto kind = entry.path().extension();
+        (kind == ".pid" || kind == ".session") && !spared.contains(entry.path().stem()))
+      names.insert(entry.path().stem().string());
   for (const auto& name : names)
     (void)stop(name);
   return {};

@@ -86,6 +86,7 @@ TEST_CASE("no torn record is read from the flow file of a writer that was killed
   const flow_file_config config{path.string(), 1};
   ::setenv(file_variable, path.c_str(), 1);
   std::size_t read = 0, unsealed = 0;
+  std::array<bool, paths> was_there{};
   for (int life = 0; life < 150; ++life) {
     ::setenv("GLOCAL_SEED", std::to_string(random()).c_str(), 1);
     {
@@ -117,10 +118,14 @@ TEST_CASE("no torn record is read from the flow file of a writer that was killed
       CHECK(stored->identity.owner == wanted.owner);
       CHECK(stored->account == stored->identity.cookie % 512);
     }
-    for (std::uint32_t i = 0; i < paths; ++i)
-      if (const auto stored = file.read_path(i))
+    for (std::uint32_t i = 0; i < paths; ++i) {
+      const auto stored = file.read_path(i);
+      CHECK((stored || !was_there[i])); // all flows on it would go with it
+      was_there[i] = stored.has_value();
+      if (stored)
         for (const auto& hop : stored->program.hops)
           CHECK(hop.rloc.v4_value() == 0x0a00'0000 + stored->program.id);
+    }
   }
   CHECK(read > 0);
   CHECK(unsealed > 0);
