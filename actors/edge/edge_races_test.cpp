@@ -81,3 +81,20 @@ TEST_CASE("a flow that was asked about twice is decided provisionally once") {
   REQUIRE(installs[0].path != installs[1].path);
   CHECK(installs[2].path == installs[3].path);
 }
+
+TEST_CASE("no flow's move is lost, however many wait for its path") {
+  world w;
+  w.publish_service();
+  constexpr model::path_id winner = 0x500;
+  w.put(store::table::instances, "fw-2", model::encode(model::vnf_instance{"fw-2", "firewall", "e1", rloc_of_e1}));
+  w.put(store::table::paths, model::keys::path(winner), model::encode(model::service_path{winner, "web", {"fw-2"}}));
+  program_flows moves;
+  auto tuple = parse_five_tuple(connection).value();
+  for (tuple.source_port = 1; tuple.source_port <= 5000; ++tuple.source_port)
+    moves.installs.push_back({.forward = tuple, .path = winner, .owner = true});
+  caf::anon_send(w.e1.directory->find(edge_names::switch_agent("e1")), moves);
+  w.pass(10ms);
+  w.put(store::table::instances, "fw-2", model::encode(model::vnf_instance{"fw-2", "firewall", "dc", rloc_of_dc}));
+  w.pass(1s);
+  CHECK(w.fast_path.all<dataplane::install_flow>().size() == moves.installs.size());
+}

@@ -40,7 +40,8 @@ void switch_agent::install(const install_flow& order) {
   const auto is_same_flow = [&](const auto& other) {
     return other.forward == order.forward && other.tenant == order.tenant;
   };
-  if (wait->installs.size() < max_waiting_per_path)
+  const bool moves = order.owner && order.hold == no_hold; // no packet would ask for that again
+  if (moves || wait->installs.size() < max_waiting_per_path)
     wait->installs.push_back(order);
   else if (std::ranges::none_of(wait->installs, is_same_flow))
     tell_not_begun(order);
