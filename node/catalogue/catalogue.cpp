@@ -176,19 +176,20 @@ expected<descriptor_change, std::string> removal_of(const std::string& key, cons
   return descriptor_change{key, "class " + name, now.last_version(key), 0, difference(to_yaml(*vnf_class), {}), {}};
 }
 
-store::batch writes_of(const descriptor_change& change, const catalogue& now) {
-  store::batch out;
+std::vector<store::batch> writes_of(const descriptor_change& change, const catalogue& now) {
+  constexpr auto table = store::table::catalogue;
+  std::vector<store::batch> out;
   const auto* present = now.row(change.key);
   if (present != nullptr)
-    out.push_back(store::put_op{store::table::catalogue, keys::former(change.key, change.from), present->value, 0});
+    out.push_back({store::put_op{table, keys::former(change.key, change.from), present->value, 0}});
+  auto& last = out.emplace_back();
   if (change.from > kept_versions)
-    out.push_back(
-        store::erase_op{store::table::catalogue, keys::former(change.key, change.from - kept_versions), std::nullopt});
+    last.push_back(store::erase_op{table, keys::former(change.key, change.from - kept_versions), std::nullopt});
   const auto version = present == nullptr ? 0 : present->version;
   if (change.value.empty())
-    out.push_back(store::erase_op{store::table::catalogue, change.key, version});
+    last.push_back(store::erase_op{table, change.key, version});
   else
-    out.push_back(store::compare_and_set_op{store::table::catalogue, change.key, change.value, version, 0});
+    last.push_back(store::compare_and_set_op{table, change.key, change.value, version, 0});
   return out;
 }
 

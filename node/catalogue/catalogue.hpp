@@ -64,6 +64,7 @@ changes_of(std::string_view text, const std::string& file, const cluster_config&
 [[nodiscard]] expected<descriptor_change, std::string> removal_of(const std::string& key, const catalogue& now);
 
 /// The writes of a change: the former version is kept, then the row is replaced if it still is what `now` has.
-[[nodiscard]] store::batch writes_of(const descriptor_change& change, const catalogue& now);
+/// Each batch only when the one before has succeeded: those of one have no order.
+[[nodiscard]] std::vector<store::batch> writes_of(const descriptor_change& change, const catalogue& now);
 
 } // namespace glocal::node

@@ -33,15 +33,16 @@ struct shelf {
   void write(const std::vector<descriptor_change>& changes) {
     const auto before = now();
     for (const auto& change : changes)
-      for (const auto& operation : writes_of(change, before))
-        if (const auto* put = std::get_if<store::put_op>(&operation))
-          rows[put->key] = {put->table, put->key, put->value, ++revision};
-        else if (const auto* set = std::get_if<store::compare_and_set_op>(&operation)) {
-          const auto known = rows.find(set->key);
-          REQUIRE(set->expected == (known == rows.end() ? 0 : known->second.version));
-          rows[set->key] = {set->table, set->key, set->value, ++revision};
-        } else
-          rows.erase(std::get<store::erase_op>(operation).key);
+      for (const auto& step : writes_of(change, before))
+        for (const auto& operation : step)
+          if (const auto* put = std::get_if<store::put_op>(&operation))
+            rows[put->key] = {put->table, put->key, put->value, ++revision};
+          else if (const auto* set = std::get_if<store::compare_and_set_op>(&operation)) {
+            const auto known = rows.find(set->key);
+            REQUIRE(set->expected == (known == rows.end() ? 0 : known->second.version));
+            rows[set->key] = {set->table, set->key, set->value, ++revision};
+          } else
+            rows.erase(std::get<store::erase_op>(operation).key);
   }
   std::vector<descriptor_change> apply(const std::string& text) {
     auto changes = changes_of(text, "it.yaml", cluster, now());
@@ -217,4 +218,13 @@ TEST_CASE("matches that edges would refuse are not applied, be it only together 
   CHECK_THAT(it.errors("services:\n" + overlapping("more", 1100, 100)).at(0), Catch::Contains("service 'former'"));
   CHECK(it.errors("services:\n" + overlapping("more", 1100, 100, 1)).empty());
   CHECK(it.errors("services:\n" + overlapping("former", 1100, 100)).empty());
+}
+
+TEST_CASE("a descriptor stays until its former version is kept") {
+  shelf it;
+  it.add_instance("1", "firewall");
+  it.apply(firewall + web);
+  const auto steps = writes_of(removal_of("service/web", it.now()).value(), it.now());
+  REQUIRE(steps.front().size() == 1);
+  CHECK(key_of(steps.front().front()).starts_with("former/service/web/"));
 }

@@ -153,14 +153,14 @@ private:
   api_answer write(const std::vector<descriptor_change>& changes, const catalogue& now) const {
     std::string written;
     for (const auto& change : changes) {
-      const auto done = store_.execute(writes_of(change, now), write_time);
-      if (!done || !done->back().ok())
-        throw api_refusal{
-            done ? 409 : 503,
-            change.name +
-                (done ? " was changed by somebody else meanwhile" : " may not be written: the store does not answer") +
-                (written.empty() ? "; nothing was changed" : "; written before it: " + written),
-            done ? "conflict" : "unavailable"};
+      for (auto& step : writes_of(change, now))
+        if (const auto done = store_.execute(std::move(step), write_time); !done || !done->back().ok())
+          throw api_refusal{done ? 409 : 503,
+                            change.name +
+                                (done ? " was changed by somebody else meanwhile"
+                                      : " may not be written: the store does not answer") +
+                                (written.empty() ? "; nothing was changed" : "; written before it: " + written),
+                            done ? "conflict" : "unavailable"};
       written += (written.empty() ? "" : ", ") + change.name;
     }
     return answer(changes, true, now);
