@@ -1,6 +1,6 @@
 find_path(XXHASH_INCLUDE_DIR xxhash.h REQUIRED)
 glocal_library(glocal_base
-  SOURCES base64.cpp cpu_set.cpp escape.cpp hash.cpp interned.cpp log.cpp memory.cpp net.cpp secret_file.cpp sha256.cpp thread.cpp
+  SOURCES base64.cpp cpu_set.cpp directories.cpp escape.cpp hash.cpp interned.cpp log.cpp memory.cpp net.cpp secret_file.cpp sha256.cpp thread.cpp
   LINKS OpenSSL::Crypto spdlog::spdlog Threads::Threads)
 
 glocal_test(base_test

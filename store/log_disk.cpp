@@ -1,6 +1,7 @@
 #include "store/log_disk.hpp"
 
 #include "base/descriptor.hpp"
+#include "base/directories.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -268,9 +269,7 @@ private:
 } // namespace
 
 expected<std::unique_ptr<log_disk>, log_failure> open_log_directory(const std::filesystem::path& directory) {
-  std::error_code error;
-  std::filesystem::create_directories(directory, error);
-  if (error)
+  if (const auto error = create_durable_directories(directory))
     return unexpected{failure(directory, "create", error.value())};
   descriptor held{::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
   if (held.get() < 0)

@@ -1,6 +1,7 @@
 #include "store/rocksdb_engine.hpp"
 
 #include "base/bytes.hpp"
+#include "base/directories.hpp"
 #include "base/log.hpp"
 #include "store/engine_rows.hpp"
 #include "store/rocksdb_engine_env.hpp"
@@ -481,9 +482,7 @@ std::string compare(const std::string& directory, std::string_view found, const 
 
 expected<std::unique_ptr<engine>, engine_failure>
 open_rocksdb(const std::filesystem::path& directory, const engine_identity& identity, std::size_t cache_bytes) {
-  std::error_code fault;
-  std::filesystem::create_directories(directory, fault);
-  if (fault)
+  if (const auto fault = create_durable_directories(directory))
     return unexpected{
         engine_failure{"Can't make the store's directory " + directory.string() + ": " + fault.message()}};
   const auto merges = std::make_shared<merge_pace>();

@@ -1,5 +1,6 @@
 #include "node/backup/backup_directory.hpp"
 
+#include "base/directories.hpp"
 #include "base/sha256.hpp"
 
 #include <nlohmann/json.hpp>
@@ -55,17 +56,6 @@ expected<void, std::string> write_synced(const fs::path& path,
 
 expected<void, std::string> write_synced(const fs::path& path, const std::string& text) {
   return write_synced(path, [&](const auto& sink) { sink(text); });
-}
-
-expected<void, std::string> sync_directory(const fs::path& path) {
-  const int fd = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  const bool good = fd >= 0 && ::fsync(fd) == 0;
-  auto why = good ? std::string{} : text_of_errno(path);
-  if (fd >= 0)
-    ::close(fd);
-  if (!good)
-    return unexpected{std::move(why)};
-  return {};
 }
 
 expected<std::string, std::string> read_small(const fs::path& path) {
@@ -239,14 +229,14 @@ expected<backup_manifest, std::string> backup_writer::finish() {
     return unexpected{std::move(written.error())};
   if (auto written = write_synced(partial_ / sums_name, sums_); !written)
     return unexpected{std::move(written.error())};
-  if (auto synced = sync_directory(partial_); !synced)
-    return unexpected{std::move(synced.error())};
+  if (const auto unsynced = sync_directory(partial_))
+    return unexpected{partial_.string() + ": " + unsynced.message()};
   // Onto nothing, or an empty directory.
   if (std::rename(partial_.c_str(), directory_.c_str()) != 0)
     return unexpected{text_of_errno(directory_)};
   partial_.clear();
-  if (auto synced = sync_directory(directory_.parent_path()); !synced)
-    return unexpected{std::move(synced.error())};
+  if (const auto unsynced = sync_directory(directory_.parent_path()))
+    return unexpected{directory_.parent_path().string() + ": " + unsynced.message()};
   return manifest_;
 }
 

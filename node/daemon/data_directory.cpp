@@ -1,5 +1,6 @@
 #include "node/daemon/data_directory.hpp"
 
+#include "base/directories.hpp"
 #include "base/log.hpp"
 
 #include <linux/magic.h>
@@ -14,8 +15,7 @@ store_paths::store_paths(const std::filesystem::path& data_dir, const std::strin
 expected<void, std::string> prepare_data_directory(const std::filesystem::path& data_dir,
                                                    const std::filesystem::path& run_dir, const std::string& node) {
   const auto store = node + ".store";
-  std::error_code failure;
-  std::filesystem::create_directories(data_dir, failure);
+  auto failure = create_durable_directories(data_dir);
   if (failure)
     return unexpected{data_dir.string() + ": " + failure.message() + "; name another directory with --data-dir"};
   if (std::filesystem::exists(run_dir / store, failure) && !std::filesystem::exists(data_dir / store, failure))
