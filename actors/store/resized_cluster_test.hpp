@@ -133,6 +133,17 @@ private:
   std::shared_ptr<store::contract_copy> copy_;
 };
 
+/// That of GLOCAL_SEED, or else each from 1 to `count`. Under a sanitizer, which is ten times slower and needs no rare
+/// seed, to `sanitized`.
+inline unsigned story_seed(unsigned count, [[maybe_unused]] unsigned sanitized) {
+#ifdef __SANITIZE_ADDRESS__
+  count = sanitized;
+#endif
+  const auto* given = std::getenv("GLOCAL_SEED");
+  return given != nullptr ? static_cast<unsigned>(std::strtoul(given, nullptr, 10))
+                          : GENERATE_COPY(range(1U, count + 1));
+}
+
 /// Draws what happens from a seed, and shows what it has told with whatever fails.
 class seeded_story {
 protected:

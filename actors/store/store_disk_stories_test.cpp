@@ -10,12 +10,6 @@ using namespace glocal::actors;
 
 namespace {
 
-#ifdef __SANITIZE_ADDRESS__
-constexpr unsigned long disk_stories = 1;
-#else
-constexpr unsigned long disk_stories = 40;
-#endif
-
 class disk_story : seeded_story {
 public:
   explicit disk_story(unsigned seed)
@@ -132,8 +126,7 @@ private:
 } // namespace
 
 TEST_CASE("whatever befalls the disks, the store comes back when they do, and has lost nothing") {
-  const auto* given = std::getenv("GLOCAL_SEED");
-  const auto seed = given != nullptr ? std::strtoul(given, nullptr, 10) : GENERATE(range(1UL, disk_stories + 1));
+  const auto seed = story_seed(40, 1);
   INFO("replay: GLOCAL_SEED=" << seed << " actors_store_test \"whatever befalls the disks*\"");
-  disk_story{static_cast<unsigned>(seed)}.play(10);
+  disk_story{seed}.play(10);
 }

@@ -15,12 +15,6 @@ using namespace glocal::actors;
 
 namespace {
 
-#ifdef __SANITIZE_ADDRESS__
-constexpr unsigned long power_stories = 1;
-#else
-constexpr unsigned long power_stories = 40;
-#endif
-
 class power_story : seeded_story {
 public:
   explicit power_story(unsigned seed)
@@ -226,8 +220,7 @@ private:
 } // namespace
 
 TEST_CASE("whenever power fails, nodes start again, have lost nothing, and keep nothing that is of no use") {
-  const auto* given = std::getenv("GLOCAL_SEED");
-  const auto seed = given != nullptr ? std::strtoul(given, nullptr, 10) : GENERATE(range(1UL, power_stories + 1));
+  const auto seed = story_seed(40, 1);
   INFO("replay: GLOCAL_SEED=" << seed << " actors_store_test \"whenever power fails*\"");
-  power_story{static_cast<unsigned>(seed)}.play(20);
+  power_story{seed}.play(20);
 }

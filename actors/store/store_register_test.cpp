@@ -11,12 +11,6 @@ using Catch::Contains;
 
 namespace {
 
-#ifdef __SANITIZE_ADDRESS__
-constexpr unsigned long register_stories = 2;
-#else
-constexpr unsigned long register_stories = 40;
-#endif
-
 /// All that a machine has on its disks.
 struct disk_image {
   explicit disk_image(const store_cluster::store_host& of)
@@ -436,10 +430,9 @@ TEST_CASE("a directory from before there were generations knows its register tho
 }
 
 TEST_CASE("whatever befalls the register, the store comes back and has lost nothing") {
-  const auto* given = std::getenv("GLOCAL_SEED");
-  const auto seed = given != nullptr ? std::strtoul(given, nullptr, 10) : GENERATE(range(1UL, register_stories + 1));
+  const auto seed = story_seed(40, 2);
   INFO("replay: GLOCAL_SEED=" << seed << " actors_store_test \"whatever befalls the register*\"");
-  register_story{static_cast<unsigned>(seed)}.play(3);
+  register_story{seed}.play(3);
 }
 
 TEST_CASE("the node with the register is drained while its disk is broken, whoever is asked") {

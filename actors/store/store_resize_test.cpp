@@ -11,12 +11,6 @@ namespace messages = store_messages;
 
 namespace {
 
-#ifdef __SANITIZE_ADDRESS__
-constexpr unsigned long stories = 2; // ten times slower; what it looks for needs no rare seed
-#else
-constexpr unsigned long stories = 45;
-#endif
-
 /// What befalls a store in one seed: each step as soon as it may come, mostly amid the moves of the one before.
 class operator_story : seeded_story {
 public:
@@ -232,10 +226,9 @@ TEST_CASE("a new node gets its share though it has had nothing to say to the one
 }
 
 TEST_CASE("whatever an operator does, and however little they wait, the store settles and has lost nothing") {
-  const auto* given = std::getenv("GLOCAL_SEED");
-  const auto seed = given != nullptr ? std::strtoul(given, nullptr, 10) : GENERATE(range(1UL, stories + 1));
+  const auto seed = story_seed(45, 2);
   INFO("replay: GLOCAL_SEED=" << seed << " actors_store_test \"whatever an operator does*\"");
-  operator_story{static_cast<unsigned>(seed)}.play(8);
+  operator_story{seed}.play(8);
 }
 
 TEST_CASE("a node that was killed between a snapshot and its mark in the log starts more than once") {
