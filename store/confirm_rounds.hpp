@@ -43,8 +43,9 @@ public:
   /// A slot's reads are part of the next question; `confirm` is what its replica knows them by.
   void add(slot_id slot, std::uint64_t confirm) { next_.emplace_back(slot, confirm); }
   /// The number to ask with; none when there is nothing to ask, or not yet.
-  [[nodiscard]] std::optional<std::uint64_t> ask() {
-    if (next_.empty() || asked_.size() >= most_questions)
+  /// @param anyway also for no slot: the answer shows that what was sent before has arrived.
+  [[nodiscard]] std::optional<std::uint64_t> ask(bool anyway = false) {
+    if ((next_.empty() && !anyway) || asked_.size() >= most_questions)
       return std::nullopt;
     asked_.push_back(std::exchange(next_, {}));
     return ++number_;

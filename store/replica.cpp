@@ -108,17 +108,21 @@ bool replica::tick(timestamp now) {
   return true;
 }
 
-void replica::hear(const node_name& node) {
+void replica::hear(const node_name& node, std::size_t portion) {
   if (role_ == replica_role::follower && leader_ && leader_->node == node && since(led_) < trust())
     heard_ = time_;
   if (role_ != replica_role::primary)
     return;
-  for (auto& [who, known] : peers_)
-    if (who.node == node && since(known.answered) < trust() && view_->view.has(who)) {
+  for (auto& [who, known] : peers_) {
+    if (who.node != node)
+      continue;
+    known.portion = portion;
+    if (since(known.answered) < trust() && view_->view.has(who)) {
       known.heard = time_;
       if (known.match >= log_.last().index)
         known.progressed = time_;
     }
+  }
 }
 
 /// When time alone gives it something to do, at the earliest.

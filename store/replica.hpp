@@ -56,7 +56,8 @@ public:
   /// Something came from the store of that node, of whatever slot: it is there. So slots that are at rest need no
   /// heartbeats of their own but one each options.refresh, without which this counts no longer: a node may be well and
   /// lead this slot no more. REQUIRES: a node whose replicas are out says nothing.
-  void hear(const node_name& node);
+  /// @param portion bytes of a message that the way there takes without a wait; by such its learners catch up.
+  void hear(const node_name& node, std::size_t portion = ~std::size_t{0});
   /// What a node answered to the question that a confirm_action with this `confirm` made.
   void vouch(const node_name& node, std::uint64_t epochs, std::uint64_t confirm);
   /// Appends to `out` what is to be done now.
@@ -118,6 +119,8 @@ private:
   struct transfer {
     std::uint64_t number = 0;
     std::shared_ptr<const checkpoint> state;
+    /// The most bytes of each part so far: a part must be the same whenever it is read.
+    std::vector<std::size_t> portions{};
     /// The part that is under way, or is waited for; and the last one that was ordered to be read ahead.
     std::uint32_t part = 0, ordered = 0;
     checkpoint_part::place begin{};
@@ -134,7 +137,11 @@ private:
     std::optional<transfer> snapshot;
     /// What it has when its round is over.
     log_index goal = 0;
+    /// Entries that it lacked when the round began; not known of the first.
+    log_index lacked = ~log_index{0};
     duration round_began{};
+    /// Grows with each round that gains little on the writes: it has to win in the end, and they wait for the link.
+    std::size_t least_portion = 0;
   };
   struct peer {
     log_index next = 0, match = 0;
@@ -157,6 +164,8 @@ private:
     /// A learner that nearly has all: until the next tick nothing commits without it.
     bool is_awaited = false;
     std::unique_ptr<lag> behind;
+    /// See hear(); small until that is called.
+    std::size_t portion = std::size_t{16} << 10;
   };
   struct change {
     std::uint64_t expected = 0;
@@ -265,7 +274,12 @@ private:
   void retain_log();
   void catch_up(const member& who, peer& to, bool force);
   void note_progress(peer& of);
-  [[nodiscard]] part_order order_of(const transfer& sending, const checkpoint_part::place& from) const;
+  [[nodiscard]] part_order order_of(peer& to, std::uint32_t part, const checkpoint_part::place& from) const;
+  [[nodiscard]] std::size_t portion_of(const peer& to) const noexcept {
+    return std::min(std::max(to.portion, to.behind ? to.behind->least_portion : 0), options_.message_bytes);
+  }
+  /// Whether one portion of so many entries at most, from `next` on, has all that is committed.
+  [[nodiscard]] bool is_near(const peer& of, log_index next, std::size_t entries) const;
   void repeat_snapshot(const member& who, peer& to);
   void send_snapshot(const member& who, peer& to);
   void on(part_read_event& event);

@@ -57,7 +57,7 @@ void replica::catch_up(const member& who, peer& to, bool force) {
   }
   if (behind.turn && !behind.snapshot && to.next <= log_.base().index) {
     behind.snapshot = transfer{++transfers_, std::make_shared<const checkpoint>(committed())};
-    if (auto first = order_of(*behind.snapshot, {}); first.takes_disk()) {
+    if (auto first = order_of(to, 0, {}); first.takes_disk()) {
       to.sent = time_; // it goes when it has been read, or as the next heartbeat
       out_.emplace_back(read_ahead_action{transfers_, 0, std::move(first)});
       return;
@@ -71,7 +71,7 @@ void replica::catch_up(const member& who, peer& to, bool force) {
   }
   entry_list entries;
   if (behind.turn && !to.probing && to.match + 1 >= to.next)
-    entries = log_.slice(to.next, options_.message_entries, options_.message_bytes);
+    entries = log_.slice(to.next, options_.message_entries, portion_of(to));
   if (!entries.empty() || force)
     send_entries(who, to, std::move(entries));
 }
@@ -83,22 +83,27 @@ void replica::note_progress(peer& of) {
   if (behind.snapshot || of.probing)
     return;
   const bool ends_round = behind.turn && of.match >= behind.goal;
-  const auto is_one_message_left = [&] {
-    return of.match >= log_.base().index &&
-           of.match + log_.slice(of.match + 1, options_.message_entries, options_.message_bytes).size() >= commit_;
-  };
-  if (of.match >= commit_ ||
-      (ends_round && (since(behind.round_began) < options_.drop_after / 2 || is_one_message_left()))) {
+  if (of.match >= commit_ || (ends_round && (since(behind.round_began) < options_.drop_after / 2 ||
+                                             is_near(of, of.match + 1, options_.message_entries)))) {
     of.behind.reset();
   } else if (ends_round) {
+    if (const auto lacks = commit_ - of.match; 2 * lacks > std::exchange(behind.lacked, lacks))
+      behind.least_portion = 2 * portion_of(of);
     behind.goal = commit_;
     behind.round_began = time_;
   }
 }
 
-part_order replica::order_of(const transfer& sending, const checkpoint_part::place& from) const {
+bool replica::is_near(const peer& of, log_index next, std::size_t entries) const {
+  return next > log_.base().index && next + log_.slice(next, entries, portion_of(of)).size() > commit_;
+}
+
+part_order replica::order_of(peer& to, std::uint32_t part, const checkpoint_part::place& from) const {
   constexpr std::size_t most_items = 1024; // all slots of a shard wait while it takes one in
-  return {sending.state, from, most_items, options_.message_bytes, framing_bytes};
+  auto& sending = *to.behind->snapshot;
+  if (part == sending.portions.size())
+    sending.portions.push_back(portion_of(to));
+  return {sending.state, from, most_items, sending.portions.at(part), framing_bytes};
 }
 
 /// A part takes longer than a heartbeat on a long or thin link, and while the engine has much to write. Sent again with
@@ -119,7 +124,7 @@ void replica::repeat_snapshot(const member& who, peer& to) {
 void replica::send_snapshot(const member& who, peer& to) {
   auto& sending = *to.behind->snapshot;
   if (!sending.current)
-    sending.current = order_of(sending, sending.begin).read();
+    sending.current = order_of(to, sending.part, sending.begin).read();
   const auto& [leases, rows, end, is_last] = *sending.current;
   to.sent = sending.sent = time_;
   sending.began = sending.began.value_or(time_);
@@ -130,7 +135,7 @@ void replica::send_snapshot(const member& who, peer& to) {
                                 {rows.begin(), rows.end()},
                                 leases,
                                 sending.number});
-  if (auto next = order_of(sending, end); !is_last && next.takes_disk() && sending.ordered <= sending.part)
+  if (auto next = order_of(to, sending.part + 1, end); !is_last && next.takes_disk() && sending.ordered <= sending.part)
     out_.emplace_back(read_ahead_action{sending.number, sending.ordered = sending.part + 1, std::move(next)});
 }
 
@@ -160,7 +165,7 @@ void replica::handle(const member& from, snapshot_reply& reply) {
     return;
   auto& sending = *to.behind->snapshot;
   if (reply.next == 0 && sending.part != 0) { // it has forgotten what it had
-    sending = transfer{sending.number, sending.state};
+    sending = transfer{sending.number, sending.state, sending.portions};
     return send_snapshot(from, to);
   }
   // It may have more than was sent since the last beginning, when it was an old answer that asked for one.

@@ -296,3 +296,21 @@ TEST_CASE("leases are spread over the parts of a snapshot, as rows are") {
   CHECK(subject.replicas.at("c")->table().leases().size() == 20);
   CHECK(subject.most_leases_in_a_part == 2);
 }
+
+TEST_CASE("a replica catches up though its link's portions are smaller than what is written meanwhile") {
+  replica_options options;
+  options.heartbeat = 200ms; // as a node has it
+  group subject{3, options};
+  leave_c_behind(subject);
+  for (int i = 0; i < 30; ++i)
+    (void)subject.ask("a", put("k0", "more"));
+  subject.silent = {};
+  subject.far = "c";
+  subject.far_pause = 100ms;
+  subject.portion = 200;
+  for (int i = 0; i < 5000 && members(subject) < 3; ++i) {
+    (void)subject.ask("a", put("k0", std::to_string(i)));
+    subject.run(20ms);
+  }
+  CHECK(members(subject) == 3);
+}

@@ -51,7 +51,7 @@ public:
       for (auto& [name, each] : replicas)
         for (const auto& [other, there] : replicas)
           if (other != name && !is_silent(name) && !is_silent(other))
-            each->hear(other);
+            each->hear(other, portion);
       for (auto& [name, each] : replicas)
         feed(name, tick_event{timestamp{now_}});
       settle();
@@ -84,6 +84,7 @@ public:
 
   std::map<node_name, std::unique_ptr<replica>> replicas;
   std::map<node_name, std::shared_ptr<epoch_count>> epochs;
+  std::size_t portion = ~std::size_t{0};
   std::shared_ptr<catch_up_turns> turns = std::make_shared<catch_up_turns>(1);
   /// They have rows and no log; nothing is recovered from them.
   std::map<node_name, memory_engine> disks;

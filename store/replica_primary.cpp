@@ -344,8 +344,12 @@ void replica::replicate(const member& who, peer& to, bool force) {
     to.behind = std::make_unique<lag>();
   if (to.behind)
     return catch_up(who, to, force);
-  if (to.probing && !force)
+  if (to.probing) {
+    // It is repeated until it is answered: with more than the no-op, the copies kept a thin link full for good.
+    if (force)
+      send_entries(who, to, log_.slice(to.next, to.next == noop_ ? 1 : 0, options_.message_bytes));
     return;
+  }
   // A learner whose disk stands still would keep all it is sent in memory: no commit waits for it, so no client does.
   // So would a slow one that falls ever further behind: it gets no more than this log keeps.
   const bool is_stuck =
@@ -361,7 +365,7 @@ void replica::replicate(const member& who, peer& to, bool force) {
     const auto count = entries.size();
     send_entries(who, to, std::move(entries));
     force = false;
-    if (to.probing || count == 0)
+    if (count == 0)
       return;
   } while (to.next <= log_.last().index);
 }
@@ -389,7 +393,9 @@ void replica::go_back(const member& who, peer& to, log_index next) {
   }
   to.probing = true;
   to.next = next;
-  if (!to.behind && next + options_.message_entries / 8 <= commit_ && !is_voter(who))
+  const auto few = options_.message_entries / 8;
+  // A slot that can't go on without it does not wait for a turn for a few entries, however large.
+  if (!to.behind && !is_voter(who) && (below_min_isr() ? next + few <= commit_ : !is_near(to, next, few)))
     to.behind = std::make_unique<lag>();
   replicate(who, to, true);
 }

@@ -7,8 +7,9 @@
 
 namespace glocal::actors {
 
-bool replica_outbox::send(store::timestamp now, const std::function<bool(const message_list&)>& takes) {
-  const auto went = send_frames(takes);
+bool replica_outbox::send(store::timestamp now, const std::function<bool(const message_list&)>& takes,
+                          std::size_t portion) {
+  const auto went = send_frames(takes, std::min(portion, frame_bytes));
   const bool awaits_room = went < fresh_.size() && (went > 0 || !held_since_);
   for (auto& refused : std::span{fresh_}.subspan(went)) {
     held_slots_.set(refused.slot);
@@ -19,13 +20,13 @@ bool replica_outbox::send(store::timestamp now, const std::function<bool(const m
   return awaits_room;
 }
 
-std::size_t replica_outbox::send_frames(const std::function<bool(const message_list&)>& takes) const {
+std::size_t replica_outbox::send_frames(const std::function<bool(const message_list&)>& takes, std::size_t most) const {
   auto first = fresh_.begin();
   const auto went = [&] { return static_cast<std::size_t>(first - fresh_.begin()); };
   std::size_t size = 0;
   for (auto next = first; next != fresh_.end(); ++next) {
     const auto bytes = payload_bytes(*next);
-    if (next != first && size + bytes > frame_bytes) {
+    if (next != first && size + bytes > most) {
       if (!takes(message_list(first, next)))
         return went();
       first = next;

@@ -30,8 +30,10 @@ public:
   [[nodiscard]] bool holds_some() const noexcept { return !held_.empty(); }
 
   /// Gives `takes` what is not held, in at least one frame, until it refuses one.
+  /// @param portion makes frames smaller: while one is coming in, the other node hears nothing of us.
   /// @return whether to retry() when there is room. Not after a retry that got nowhere: there may be no connection.
-  [[nodiscard]] bool send(store::timestamp now, const std::function<bool(const message_list&)>& takes);
+  [[nodiscard]] bool send(store::timestamp now, const std::function<bool(const message_list&)>& takes,
+                          std::size_t portion = frame_bytes);
   /// What is held goes first with the next send(), unless it is too late for that.
   void retry(store::timestamp now);
   void drop_held();
@@ -42,7 +44,7 @@ private:
     return std::holds_alternative<store::append_reply>(message.body);
   }
   /// @return how many of `fresh_` went.
-  [[nodiscard]] std::size_t send_frames(const std::function<bool(const message_list&)>& takes) const;
+  [[nodiscard]] std::size_t send_frames(const std::function<bool(const message_list&)>& takes, std::size_t most) const;
 
   message_list fresh_, held_;
   std::bitset<store::limits::slots> held_slots_;

@@ -57,7 +57,7 @@ caf::behavior shard_actor::make_behavior() {
       [this](messages::hold_slot& begun) { hold(begun); },
       [this](messages::shard_input& input) {
         for (auto& [slot, event] : input.events)
-          take_or_park(slot, std::move(event));
+          admit(slot, std::move(event));
         begin_wave();
       },
       [this](row_lookups& done) { on_looked_up(done); },
@@ -86,6 +86,7 @@ caf::behavior shard_actor::make_behavior() {
         gone.is_there = gone.awaits_room = false;
         gone.outbox.drop_held();
         gone.rounds.forget();
+        gone.window = link_window{around_.shards};
         gone.broke = now_;
         suspect(node);
       },
@@ -225,12 +226,13 @@ void shard_actor::suspect(const store::node_name& node) {
 void shard_actor::greet_neighbours(store::timestamp now) {
   for (auto& [node, known] : neighbours_) {
     known.rounds.tick();
+    known.window.tick(now);
     retry_held(known);
     if (std::exchange(known.is_there, false)) {
       known.heard = now;
       for (const auto& slot : slots_)
         if (slot)
-          slot->replica.hear(node);
+          slot->replica.hear(node, known.window.portion());
     }
     if (failure_.empty() && now - known.sent >= greeting_pause && now - known.heard < forgotten_after)
       known.greets = true;
@@ -242,6 +244,7 @@ void shard_actor::greet_neighbours(store::timestamp now) {
 void shard_actor::tick(store::timestamp now) {
   now_ = now;
   greet_neighbours(now);
+  admit_deferred();
   if (is_wave_overdue())
     unpark();
   memory_bytes_ = 0;
@@ -431,8 +434,9 @@ void shard_actor::apply(held_slot& slot, store::apply_action& action) {
 
 shard_actor::neighbour& shard_actor::neighbour_of(const store::node_name& node) {
   const auto known = neighbours_.find(node);
-  return known != neighbours_.end() ? known->second
-                                    : neighbours_.try_emplace(node, node, around_.epochs->now()).first->second;
+  return known != neighbours_.end()
+             ? known->second
+             : neighbours_.try_emplace(node, node, around_.epochs->now(), around_.shards).first->second;
 }
 
 /// Mostly another member, and of these there are few.
@@ -443,19 +447,35 @@ shard_actor::neighbour& shard_actor::receiver_of(const store::replica_message& m
 
 void shard_actor::send_to_replicas() {
   for (auto& [node, known] : neighbours_) {
-    ask_to_confirm(node, known.rounds);
-    if (!std::exchange(known.greets, false) && !known.outbox.has_fresh())
-      continue;
-    known.sent = now_;
-    const bool needs_room = known.outbox.send(now_, [this, &to = node](const replica_outbox::message_list& some) {
-      return runtime::cast(this, around_.transport, {to, std::string{store_node_name}},
-                           frame(store::frame_kind::replica_messages, some));
-    });
-    if (now_ - known.heard >= forgotten_after)
-      known.outbox.drop_held(); // what is lost, replicas send again
-    else if (needs_room && !std::exchange(known.awaits_room, true))
-      runtime::when_writable(this, around_.transport, node);
+    ask_to_confirm(known, false);
+    if (std::exchange(known.greets, false) || known.outbox.has_fresh())
+      send_frames(known);
+    known.window.end_turn();
+    mark_link(known);
   }
+}
+
+void shard_actor::mark_link(neighbour& to) {
+  if (to.window.wants_mark(now_) && now_ - to.heard < forgotten_after)
+    ask_to_confirm(to, true);
+}
+
+void shard_actor::send_frames(neighbour& to) {
+  to.sent = now_;
+  const auto takes = [&](const replica_outbox::message_list& some) {
+    auto made = frame(store::frame_kind::replica_messages, some);
+    const auto size = made.view().size();
+    const bool goes =
+        runtime::cast(this, around_.transport, {to.node.text(), std::string{store_node_name}}, std::move(made));
+    to.window.sent(goes ? size : 0);
+    mark_link(to);
+    return goes;
+  };
+  const bool needs_room = to.outbox.send(now_, takes, to.window.portion());
+  if (now_ - to.heard >= forgotten_after)
+    to.outbox.drop_held(); // what is lost, replicas send again
+  else if (needs_room && !std::exchange(to.awaits_room, true))
+    runtime::when_writable(this, around_.transport, to.node.text());
 }
 
 void shard_actor::retry_held(neighbour& to) {
@@ -465,19 +485,25 @@ void shard_actor::retry_held(neighbour& to) {
   end_turn_later();
 }
 
-void shard_actor::ask_to_confirm(const store::node_name& node, store::confirm_rounds& rounds) {
-  if (const auto number = rounds.ask())
-    (void)runtime::cast(this, around_.transport, {node, std::string{store_node_name}},
-                        frame(store::frame_kind::confirm_round, store::confirm_round{number_, *number}));
+void shard_actor::ask_to_confirm(neighbour& other, bool as_mark) {
+  const auto number = other.rounds.ask(as_mark);
+  if (number &&
+      runtime::cast(this, around_.transport, {other.node.text(), std::string{store_node_name}},
+                    frame(store::frame_kind::confirm_round, store::confirm_round{number_, *number})) &&
+      as_mark)
+    other.window.mark(*number, clock().now());
 }
 
 void shard_actor::on_confirm_answer(const messages::confirm_answer& answer) {
-  neighbour_of(answer.from).rounds.answer(answer.number, [&](store::slot_id id, std::uint64_t confirm) {
+  auto& from = neighbour_of(answer.from);
+  from.rounds.answer(answer.number, [&](store::slot_id id, std::uint64_t confirm) {
     if (!holds(id))
       return;
     or_fail([&] { slots_[id]->replica.vouch(answer.from, answer.epochs, confirm); });
     touch(*slots_[id]);
   });
+  if (from.window.answered(answer.number, clock().now()))
+    admit_deferred();
 }
 
 void shard_actor::on_installed(const messages::engine_installed& done) {

@@ -14,7 +14,8 @@
 //
 // What a slot sends to the log keeps its order: while a snapshot is being installed in the engine, its log waits.
 //
-// Cold rows that no cache has are read on other threads, while the shard goes on (shard_actor_cold_rows.cpp).
+// Cold rows that no cache has are read on other threads, while the shard goes on (shard_actor_cold_rows.cpp). Writes
+// wait while a link to a member is full (shard_actor_admission.cpp).
 //
 // Messages: hold_slot, shard_input, replica_input, confirm_answer, shard_tick (answered), snapshot_slot,
 // peer_trusted_atom (a node is there) and peer_down_atom from the node; what disks and register answer (messages.hpp);
@@ -22,6 +23,7 @@
 
 #include "actors/store/engine_backlog.hpp"
 #include "actors/store/group_gate.hpp"
+#include "actors/store/link_window.hpp"
 #include "actors/store/messages.hpp"
 #include "actors/store/replica_outbox.hpp"
 #include "actors/store/row_reader.hpp"
@@ -29,6 +31,7 @@
 #include "runtime/transport.hpp"
 #include "store/replica.hpp"
 
+#include <bitset>
 #include <chrono>
 #include <deque>
 #include <map>
@@ -54,6 +57,8 @@ struct shard_surroundings {
   std::shared_ptr<store::epoch_count> epochs;
   /// As store_storage::detached.
   bool has_detached_readers = true;
+  /// How many the node has.
+  std::size_t shards = 1;
   std::shared_ptr<store::catch_up_turns> turns = std::make_shared<store::catch_up_turns>();
 };
 
@@ -148,7 +153,9 @@ private:
   void retry_held(neighbour& to);
   [[nodiscard]] neighbour& neighbour_of(const store::node_name& node);
   [[nodiscard]] neighbour& receiver_of(const store::replica_message& message, const held_slot& from);
-  void ask_to_confirm(const store::node_name& node, store::confirm_rounds& rounds);
+  void ask_to_confirm(neighbour& other, bool as_mark);
+  void mark_link(neighbour& to);
+  void send_frames(neighbour& to);
   void on_confirm_answer(const store_messages::confirm_answer& answer);
   void on_installed(const store_messages::engine_installed& done);
   [[nodiscard]] std::shared_ptr<runtime::actor_cell> make_record(store::slot_id id);
@@ -159,6 +166,14 @@ private:
   [[nodiscard]] caf::response_promise fence(const store::entered_generation& entered);
   void answer_fences();
   void on_register_answer(store_messages::register_answer& answer);
+
+  // shard_actor_admission.cpp
+  void admit(store::slot_id id, store::replica_event&& event);
+  /// False when one of those to the slot's members has no room.
+  [[nodiscard]] bool reserve_links(store::slot_id id, std::size_t size);
+  void admit_deferred();
+  /// REQUIRES: one of its links has no room.
+  void shed(const held_slot& slot, store::request_id request);
 
   // shard_actor_cold_rows.cpp
   [[nodiscard]] bool may_park() const noexcept { return has_cold_rows_ || !parked_.empty(); }
@@ -211,12 +226,23 @@ private:
   std::set<store::slot_id> awaiting_links_;
   std::size_t busy_readers_ = 0;
   store::timestamp wave_begun_{};
+  struct deferred_event {
+    store::slot_id slot = 0;
+    store::replica_event event;
+    std::size_t size = 0;
+    store::timestamp since{};
+  };
+  /// As they came. The node bounds them with its open requests.
+  std::vector<deferred_event> deferred_;
+  std::bitset<store::limits::slots> deferred_slots_;
   /// Nodes that replicas here talk to.
   struct neighbour {
-    neighbour(const store::node_name& name, std::uint64_t first_round) : node{name}, rounds{first_round} {}
+    neighbour(const store::node_name& name, std::uint64_t first_round, std::size_t shards)
+        : node{name}, rounds{first_round}, window{shards} {}
+    [[nodiscard]] bool has_room() const noexcept { return window.has_room() && !outbox.holds_some(); }
 
     const interned node;
-    store::timestamp sent{}, heard{};
+    store::timestamp sent{}, heard{}, warns_from{};
     /// Heard since the last tick.
     bool is_there = false;
     /// When a connection with it broke last.
@@ -227,10 +253,12 @@ private:
     bool awaits_room = false;
     replica_outbox outbox;
     store::confirm_rounds rounds;
+    /// Its marks are questions of `rounds`.
+    link_window window;
   };
   std::map<store::node_name, neighbour> neighbours_;
   store::timestamp now_{};
-  std::uint64_t turns_ = 0, events_ = 0;
+  std::uint64_t turns_ = 0, events_ = 0, shed_ = 0;
 };
 
 } // namespace glocal::actors

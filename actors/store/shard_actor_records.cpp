@@ -50,6 +50,8 @@ runtime::state_entries shard_actor::state_summary() const {
           {"turns", std::to_string(turns_)},
           {"events", std::to_string(events_)},
           {"memory_bytes", std::to_string(memory_bytes_)},
+          {"deferred", std::to_string(deferred_.size())},
+          {"shed", std::to_string(shed_)},
           {"parked", std::to_string(parked_.size())},
           {"failure", failure_}};
 }

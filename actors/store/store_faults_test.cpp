@@ -452,7 +452,9 @@ TEST_CASE_METHOD(faulty_cluster, "an idle cluster sends marks, and heartbeats of
   // the one slot that was written, which may be out of step, to its two backups.
   const auto shards = static_cast<int>(store_node_settings{}.shards);
   CHECK(frames[frame_kind::replica_messages] <= (6 * shards + 2) * 11 * 10 * 2);
-  CHECK(frames.size() == 2);
+  // A link's window asks now and then what has arrived of these: less than once a second, and an answer to each.
+  CHECK(frames[frame_kind::confirm_round] < 6 * shards * 10 * 2);
+  CHECK(frames.size() == 3);
 }
 
 // Two writers and a watcher on different nodes, nodes that die and return, frames that vanish: what was acknowledged

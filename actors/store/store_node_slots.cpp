@@ -37,7 +37,8 @@ void store_node::start(messages::loaded_slots& loaded) {
                                   settings_.leave_after,
                                   storage_.memory_bytes / shards,
                                   epochs_,
-                                  storage_.detached};
+                                  storage_.detached,
+                                  shards};
   for (std::size_t i = 0; i < shards; ++i)
     shards_.push_back(spawn<shard_actor, caf::linked>(i, around));
   pulses_.resize(shards);

@@ -32,7 +32,7 @@ struct arguments {
   double seconds = 10;
   std::size_t fail_overs = 0, upkeep_rows = 0, nodes = 3, slots = 64, replicas = 3, reserve_mib = 1024, memory_mib = 0;
   std::size_t most_peak_mib = 0;
-  unsigned round_trip_ms = 0, sync_delay_ms = 0;
+  unsigned round_trip_ms = 0, mbit_per_s = 0, sync_delay_ms = 0;
   bool as_json = false, smoke = false, with_leader = false, each_second = false, pinned = false, merging = false;
   bool slow_disk = false;
   std::string program;
@@ -50,6 +50,7 @@ test::store_processes_options cluster_of(const arguments& given, std::vector<std
           .replicas = given.replicas,
           .etcd = std::move(etcd),
           .round_trip = std::chrono::milliseconds{given.round_trip_ms},
+          .mbit_per_s = given.mbit_per_s,
           .memory_mib = given.memory_mib,
           .reserve_mib = given.reserve_mib,
           .failing_disk = given.slow_disk || given.sync_delay_ms > 0 ? FAILING_DISK : "",
@@ -191,7 +192,7 @@ void run(const arguments& given, json& rows) {
     throw std::runtime_error{"reads make nothing to merge; give --merging an --op that writes"};
   if (given.upkeep_rows > 0)
     return run_upkeep(given, rows);
-  if ((given.round_trip_ms > 0 || given.sync_delay_ms > 0 || given.slow_disk) &&
+  if ((given.round_trip_ms > 0 || given.mbit_per_s > 0 || given.sync_delay_ms > 0 || given.slow_disk) &&
       (wants(given, "bare") || wants(given, "etcd") || wants(given, "redis")))
     throw std::runtime_error{"only glocal's links and disks can be made slow; give --only glocal, too"};
   // First: a disk that discards what a store's files had keeps syncs waiting for a while.
@@ -322,6 +323,8 @@ int main(int argc, char** argv) {
   app.add_option("--only", given.only,
                  "Of glocal, bare (its messages and syncs without a store), etcd, redis; none for fail-overs alone")
       ->delimiter(',');
+  app.add_option("--mbit", given.mbit_per_s, "Mbit/s from each store node to each other one")
+      ->check(CLI::Range(1, 100'000));
   app.add_option("--rtt", given.round_trip_ms,
                  "Milliseconds of a round trip between any two store nodes; client and etcd are beside each")
       ->check(CLI::Range(0, 10'000));
@@ -356,8 +359,13 @@ int main(int argc, char** argv) {
     return 1;
   }
   if (given.as_json)
-    std::cout << json{{"clients", given.plan.clients}, {"batch", given.plan.batch}, {"pinned", given.pinned},
-                      {"rtt_ms", given.round_trip_ms}, {"merging", given.merging},  {"rows", rows}}
+    std::cout << json{{"clients", given.plan.clients},
+                      {"batch", given.plan.batch},
+                      {"pinned", given.pinned},
+                      {"rtt_ms", given.round_trip_ms},
+                      {"mbit_per_s", given.mbit_per_s},
+                      {"merging", given.merging},
+                      {"rows", rows}}
                      .dump(2)
               << '\n';
   else if (given.upkeep_rows == 0)

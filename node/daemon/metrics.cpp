@@ -221,6 +221,10 @@ void add_store(exposition& out, const records& all) {
                {"glocal_store_watchers", "gauge", "watchers", "Watch streams this node serves."},
                {"glocal_store_disk_slow", "gauge", "disk_is_slow", "1 while this node calls its disk slow, else 0."},
                {"glocal_store_leases", "gauge", "leases", "Leases this node knows."}});
+  out.family("glocal_store_shed_total", "counter",
+             "Writes to a slot that were refused while a link to a member was full.");
+  for (const auto* shard : of_kind(all, "store shard"))
+    out.add({{"actor", shard->name}}, number_of(*shard, "shed"));
   each(clients,
        {{"glocal_store_client_operations_total", "counter", "operations", "Operations this node asked the store for."},
         {"glocal_store_client_retries_total", "counter", "retries", "Frames sent again."},

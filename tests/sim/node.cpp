@@ -122,7 +122,7 @@ void node::hear_of(const store::register_value& value) {
 
 void node::greeted_by(const store::node_name& other) {
   if (process_ && !paused_)
-    process_->hear(other);
+    process_->hear(other, next_portion());
 }
 
 void node::asked_to_confirm(const std::function<void(std::uint64_t epochs)>& answer) {
@@ -204,7 +204,7 @@ void node::step(store::replica_event event) {
   const auto role = process_->role();
   try {
     if (const auto* message = std::get_if<store::replica_message>(&event))
-      process_->hear(message->from.node);
+      process_->hear(message->from.node, next_portion());
     if (const auto* placed = std::get_if<store::placement_event>(&event))
       is_single_ = placed->is_single;
     process_->take(event);

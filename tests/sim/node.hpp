@@ -88,6 +88,8 @@ public:
 
 private:
   void feed(store::replica_event event);
+  /// Changes all the time, and the size of a snapshot's parts with it.
+  [[nodiscard]] std::size_t next_portion() noexcept { return 500 * (1 + ++portions_ % 3); }
   void step(store::replica_event event);
   /// At once, or when it goes on.
   void soon(std::function<void()> what);
@@ -121,6 +123,7 @@ private:
   bool is_single_ = false;
   store::replica_options options_;
   std::shared_ptr<store::epoch_count> epochs_;
+  std::size_t portions_ = 0;
   std::map<store::node_name, store::confirm_rounds> rounds_;
 
   std::unique_ptr<store::replica> process_;

@@ -28,7 +28,7 @@ constexpr std::size_t small_memory_mib = 64, large_value_bytes = std::size_t{16}
 struct plan {
   std::size_t nodes = 3, slots = 32, replicas = 3, operations = 0, clients = 32, calm = 500;
   double seconds = 0;
-  unsigned round_trip_ms = 0;
+  unsigned round_trip_ms = 0, mbit_per_s = 0;
   std::uint64_t seed = 1;
   bool cold = false, embedded = false;
   std::vector<std::string> faults;
@@ -45,6 +45,7 @@ public:
                   .etcd = etcd_ ? etcd_->endpoints() : std::vector<std::string>{},
                   .relays = true,
                   .round_trip = std::chrono::milliseconds{what.round_trip_ms},
+                  .mbit_per_s = what.mbit_per_s,
                   .memory_mib = what.cold ? small_memory_mib : 0,
                   .failing_disk = FAILING_DISK}} {
     cluster_.await_whole(patience);
@@ -262,6 +263,8 @@ int main(int argc, char** argv) {
       ->capture_default_str();
   app.add_option("--calm", what.calm, "Operations between two faults")->capture_default_str();
   app.add_flag("--cold", what.cold, "Twice as many rows as the nodes' memory holds, which are wanted again in turn");
+  app.add_option("--mbit", what.mbit_per_s, "Mbit/s from each store node to each other one")
+      ->check(CLI::Range(1, 100'000));
   app.add_option("--rtt", what.round_trip_ms, "Milliseconds of a round trip between any two store nodes, all the time")
       ->check(CLI::Range(0, 10'000));
   app.add_option("--seed", what.seed, "Of the choice of operations and faults")->capture_default_str();

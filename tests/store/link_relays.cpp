@@ -17,6 +17,8 @@ namespace {
 
 /// Under way on a long link: what Linux lets a connection have unacknowledged (net.ipv4.tcp_wmem).
 constexpr std::size_t window_bytes = std::size_t{4} << 20;
+/// What arrives together over a thin link.
+constexpr std::size_t thin_piece_bytes = 8192;
 
 sockaddr_in at(const std::string& address, std::uint16_t port) {
   sockaddr_in out{};
@@ -36,7 +38,8 @@ bool link_relays::direction::takes_more(clock::time_point now) const {
   return !ended && !has_arrived(now) && size < window_bytes;
 }
 
-link_relays::link_relays() : wake_{::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)} {
+link_relays::link_relays(unsigned mbit_per_s)
+    : mbit_per_s_{mbit_per_s}, wake_{::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)} {
   if (wake_ < 0)
     fail("eventfd");
   thread_ = std::thread{[this] { run(); }};
@@ -184,7 +187,7 @@ void link_relays::take_on(const listener& from) {
   made.ends = {near, far};
 }
 
-void link_relays::pump(connection& through, std::size_t end, short events) {
+void link_relays::pump(connection& through, std::size_t end, short events) const {
   auto& in = through.passing[end];
   auto& out = through.passing[1 - end];
   const auto now = clock::now();
@@ -201,11 +204,13 @@ void link_relays::pump(connection& through, std::size_t end, short events) {
   }
   if ((events & (POLLIN | POLLHUP | POLLERR)) != 0 && in.takes_more(now)) {
     std::array<char, 65536> room;
-    const auto got = ::recv(through.ends[end], room.data(), room.size(), 0);
+    const auto got = ::recv(through.ends[end], room.data(), mbit_per_s_ > 0 ? thin_piece_bytes : room.size(), 0);
     if (got < 0 && errno != EAGAIN)
       through.broken = true;
     if (got > 0) {
-      in.pieces.push_back({now + through.delay, {room.data(), static_cast<std::size_t>(got)}});
+      in.busy_until =
+          std::max(in.busy_until, now) + std::chrono::nanoseconds{mbit_per_s_ > 0 ? got * 8000 / mbit_per_s_ : 0};
+      in.pieces.push_back({in.busy_until + through.delay, {room.data(), static_cast<std::size_t>(got)}});
       in.size += static_cast<std::size_t>(got);
     }
     in.ended = got == 0;

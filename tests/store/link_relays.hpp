@@ -24,7 +24,8 @@ public:
   /// Who dials, whom.
   using link = std::pair<std::size_t, std::size_t>;
 
-  link_relays();
+  /// @param mbit_per_s of each connection, each way; 0: no bound. What waits for it is as in the sender's socket.
+  explicit link_relays(unsigned mbit_per_s);
   ~link_relays();
   link_relays(const link_relays&) = delete;
   link_relays& operator=(const link_relays&) = delete;
@@ -55,6 +56,7 @@ private:
   struct direction {
     std::deque<piece> pieces;
     std::size_t size = 0;
+    clock::time_point busy_until{};
     bool ended = false;
 
     [[nodiscard]] bool has_arrived(clock::time_point now) const { return !pieces.empty() && pieces.front().due <= now; }
@@ -74,9 +76,10 @@ private:
   void run();
   void wake() const;
   void take_on(const listener& from);
-  static void pump(connection& through, std::size_t end, short events);
+  void pump(connection& through, std::size_t end, short events) const;
   [[nodiscard]] bool is_cut(const link& which) const;
 
+  const unsigned mbit_per_s_;
   std::mutex mutex_;
   /// Read by the thread alone but for add(), which appends under the mutex.
   std::deque<listener> listeners_;

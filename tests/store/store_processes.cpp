@@ -49,8 +49,8 @@ store_processes::store_processes(store_processes_options options)
   directory_ = made;
   for (std::size_t i = 0; i <= size(); ++i)
     ports_.emplace_back(address(i));
-  if (options_.relays || options_.round_trip > 0ms)
-    relays_ = std::make_unique<link_relays>();
+  if (options_.relays || options_.round_trip > 0ms || options_.mbit_per_s > 0)
+    relays_ = std::make_unique<link_relays>(options_.mbit_per_s);
   for (std::size_t i = 0; i < size(); ++i) {
     if (relays_)
       set_detour(i, 0ms);

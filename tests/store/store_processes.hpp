@@ -38,6 +38,8 @@ struct store_processes_options {
   bool relays = false;
   /// Between any two nodes, which takes relays. The client and etcd are beside each.
   std::chrono::milliseconds round_trip{0};
+  /// Likewise, each way; 0: no bound.
+  unsigned mbit_per_s = 0;
   /// Of rows in a node's memory; 0: as glocald likes it.
   std::size_t memory_mib = 0;
   /// Of memory that each node takes when it starts.
