@@ -78,9 +78,9 @@ nodes:
 )";
     for (int i = 1; i <= attachments; ++i) {
       const auto number = std::to_string(i);
-      text += "      - {name: a" + number + ", gateway: 10." + number +
-              ".0.1/24, interface: " + (are_cards ? "'pci:" + std::to_string(1000 + i) + ":3b:00.0'" : "eth" + number) +
-              "}\n";
+      text += "      - {name: a" + number;
+      text += ", gateway: 10." + number + ".0.1/24, interface: ";
+      text += (are_cards ? "'pci:" + std::to_string(1000 + i) + ":3b:00.0'" : "eth" + number) + "}\n";
     }
     for (int i = 0; i < instances; ++i)
       text += (i == 0 ? "instances:\n  - {name: fw-" : "  - {name: fw-") + std::to_string(i) + ", class: " + vnf_class +

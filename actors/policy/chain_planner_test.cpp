@@ -13,6 +13,7 @@ namespace {
 
 std::vector<candidate> digest(const std::vector<std::pair<std::string, double>>& flows) {
   std::vector<candidate> out;
+  out.reserve(flows.size());
   for (const auto& [name, load] : flows)
     out.push_back({name, "dc1", load, 0});
   return out;

@@ -43,7 +43,7 @@ void replica_outbox::retry(store::timestamp now) {
     return drop_held();
   std::ranges::move(fresh_, std::back_inserter(held_));
   fresh_ = std::exchange(held_, {});
-  std::ranges::stable_partition(fresh_, is_reply);
+  std::stable_partition(fresh_.begin(), fresh_.end(), is_reply);
   held_slots_.reset();
 }
 

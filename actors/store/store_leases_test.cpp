@@ -2,8 +2,6 @@
 
 #include "actors/store/resized_cluster_test.hpp"
 
-#include <cstdlib>
-
 namespace glocal::actors {
 namespace {
 
@@ -260,16 +258,12 @@ private:
 };
 
 TEST_CASE("whatever befalls a node, the renewals of a shared lease tell the truth") {
-  const auto* given = std::getenv("GLOCAL_SEED");
-  const auto seed = given != nullptr ? std::strtoul(given, nullptr, 10) : GENERATE(range(10UL, 14UL));
+  const auto seed = story_seed(13, 4);
   INFO("replay: GLOCAL_SEED=" << seed << " actors_store_test \"whatever befalls a node*\"");
-  lease_story story{static_cast<unsigned>(seed)};
+  lease_story story{seed};
   for (int i = 0; i < 150; ++i)
     story.step();
 }
-
-} // namespace
-} // namespace glocal::actors
 
 TEST_CASE_METHOD(leasing_cluster, "a lease that runs out is counted") {
   REQUIRE(at(1, lease_action::grant) == "ok");
@@ -278,3 +272,6 @@ TEST_CASE_METHOD(leasing_cluster, "a lease that runs out is counted") {
   sim.advance(2 * ttl);
   CHECK(state("store node", "leases_expired") == "1");
 }
+
+} // namespace
+} // namespace glocal::actors

@@ -126,9 +126,9 @@ public:
     }
   };
 
-  explicit world(std::vector<std::string> names = {"l1"}) : world{names, [](map_server_settings&) {}} {}
+  explicit world(const std::vector<std::string>& names = {"l1"}) : world{names, [](map_server_settings&) {}} {}
   template <class Change>
-  world(std::vector<std::string> names, Change change)
+  world(const std::vector<std::string>& names, Change change)
       : table{std::move(store::local_store::open(std::make_unique<store::memory_engine>(), 8).value())} {
     for (const auto& name : names) {
       auto settings = settings_of(name);
