@@ -260,8 +260,11 @@ void ask_range(const std::shared_ptr<etcd_client>& client, const etcd::row_space
                std::function<void(range_outcome)> done) {
   auto body = etcd::range_request(space, what);
   client->ask("/v3/kv/range", std::move(body), within, false,
-              [&space, what = std::move(what), is_ours = std::move(is_ours), done = std::move(done)](const reply& got) {
+              [&space, what = std::move(what), is_ours = std::move(is_ours), done = std::move(done),
+               begun = std::chrono::steady_clock::now()](const reply& got) {
                 range_outcome out;
+                out.asked = what.limit;
+                out.took = std::chrono::steady_clock::now() - begun;
                 if (got.status == 200) {
                   auto found = etcd::decode_range(got.body, space, what);
                   if (!found || !is_ours(found->cluster))
@@ -287,7 +290,8 @@ struct etcd_store::running_scan {
   etcd::range_of_rows next;
   std::size_t limit = 0, bytes = 0, range = first_range;
   scan_page page;
-  timestamp deadline;
+  /// From `half_time` on no further range is asked for: it might not come by the deadline, and all would be lost.
+  timestamp half_time, deadline;
   page_callback done;
 };
 
@@ -300,13 +304,14 @@ void etcd_store::scan(table from, std::string prefix, std::size_t limit, const s
   scan->limit = limit == 0 ? limits::scan_page_entries : std::min(limit, limits::scan_page_entries);
   scan->next = {from, std::move(prefix), at->after, 0, 0};
   scan->deadline = std::chrono::steady_clock::now() + within;
+  scan->half_time = scan->deadline - within / 2;
   scan->done = std::move(done);
   ++counters_.calls;
   scan_on(scan);
 }
 
 void etcd_store::scan_on(const std::shared_ptr<running_scan>& scan) {
-  scan->next.limit = std::min(scan->range, scan->limit - scan->page.entries.size());
+  scan->next.limit = std::min({scan->range, pace_.rows(), scan->limit - scan->page.entries.size()});
   const auto end = [this, scan](std::optional<store_error> fault) {
     counters_.failures += fault.has_value();
     fault ? scan->done(unexpected{*fault}) : scan->done(std::move(scan->page));
@@ -317,6 +322,7 @@ void etcd_store::scan_on(const std::shared_ptr<running_scan>& scan) {
       [this, self = shared_, scan, end](range_outcome got) {
         shared::run(self, [this, scan, end, got = std::move(got)]() mutable {
           answers_ = got.found || got.is_refused || got.is_too_large;
+          got.tell(pace_);
           if (got.is_too_large && scan->range > 1) {
             scan->range = std::max<std::size_t>(scan->range / 4, 1);
             return scan_on(scan);
@@ -338,7 +344,7 @@ void etcd_store::scan_on(const std::shared_ptr<running_scan>& scan) {
             scan->page.entries.push_back(std::move(row));
           }
           scan->bytes += bytes;
-          if (more && scan->page.entries.size() < scan->limit) {
+          if (more && scan->page.entries.size() < scan->limit && std::chrono::steady_clock::now() < scan->half_time) {
             scan->range = next_range(got.found->rows.size(), bytes);
             return scan_on(scan);
           }

@@ -18,6 +18,7 @@
 
 #include "store/etcd/etcd_client.hpp"
 #include "store/etcd/row_codec.hpp"
+#include "store/page_pace.hpp"
 #include "store/store.hpp"
 
 #include <chrono>
@@ -173,6 +174,7 @@ private:
   bool is_reopened_ = false;
   std::uint64_t ticks_ = 0;
   bool answers_ = true;
+  page_pace pace_;
   counters counters_;
   struct {
     std::optional<std::uint64_t> store{};

@@ -52,6 +52,15 @@ struct range_outcome {
   store_error why = store_error::unavailable;
   /// With fewer rows it may work; etcd refused: the revision is compacted.
   bool is_too_large = false, is_refused = false;
+  std::size_t asked = 0;
+  timestamp::duration took{};
+
+  void tell(page_pace& pace) const noexcept {
+    if (found)
+      pace.answered(found->rows.size(), took);
+    else if (why == store_error::timeout)
+      pace.timed_out(asked);
+  }
 };
 
 /// @param done runs on the client's thread.

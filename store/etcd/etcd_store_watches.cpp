@@ -139,6 +139,7 @@ void etcd_store::on_page(watch_id id, const std::shared_ptr<snapshot_page>& page
           auto& watch = *at->second;
           auto& got = page->got;
           answers_ = got.found || got.is_refused || got.is_too_large;
+          got.tell(pace_);
           if (got.is_too_large && page->next.limit > 1) {
             page->next.limit = std::max<std::size_t>(page->next.limit / 4, 1);
             return on_page(id, page);
@@ -164,7 +165,7 @@ void etcd_store::on_page(watch_id id, const std::shared_ptr<snapshot_page>& page
           if (!watches_.contains(id)) // it ended itself
             return;
           if (got.found->more) {
-            page->next.limit = next_range(got.found->rows.size(), bytes);
+            page->next.limit = std::min(next_range(got.found->rows.size(), bytes), pace_.rows());
             return on_page(id, page);
           }
           // Of an earlier snapshot, or told since.

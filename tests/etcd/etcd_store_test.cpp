@@ -7,6 +7,7 @@
 #include "tests/etcd/etcd_cluster.hpp"
 #include "tests/etcd/etcd_store_fixture.hpp"
 #include "tests/etcd/liar.hpp"
+#include "tests/store/link_relays.hpp"
 
 #include <future>
 #include <mutex>
@@ -535,4 +536,30 @@ TEST_CASE("many watches that are opened at once all come to be live, also while 
       }
     fixture.run_until([&] { return live >= 10; }, 10s);
   }
+}
+
+TEST_CASE("a watch and a scan of etcd get through a link that is too thin for a whole range") {
+  const auto lab = new_cluster();
+  const auto url = one_etcd().endpoints().front();
+  etcd_store_fixture writer{{url}, lab};
+  batch all;
+  for (int i = 0; i < 100; ++i)
+    all.push_back(put_op{table::paths, std::to_string(i), std::string(4000, 'v')});
+  bool is_written = false;
+  writer.subject().execute(std::move(all), [&](const auto& done) { is_written = done.has_value(); });
+  writer.run_until([&] { return is_written; });
+  glocal::test::link_relays relays{2};
+  const auto port = static_cast<std::uint16_t>(std::stoi(url.substr(url.rfind(':') + 1)));
+  contract_copy copy;
+  etcd_store_fixture edge{{"http://127.0.0.1:" + std::to_string(relays.add({0, 1}, "127.0.0.1", port))}, lab, 2s};
+  (void)edge.subject().watch(table::paths, "", [&](const watch_event& event) { copy.apply(event); });
+  edge.run_until([&] { return copy.rows.size() == 100; });
+  std::optional<bool> has_page = false;
+  edge.run_until([&] {
+    if (has_page == false) {
+      has_page.reset();
+      edge.subject().scan(table::paths, "", 0, "", [&](const auto& page) { has_page = page.has_value(); });
+    }
+    return has_page == true;
+  });
 }

@@ -1,7 +1,8 @@
 # Store nodes as processes: real glocald programs on loopback addresses.
+glocal_library(glocal_link_relays SOURCES link_relays.cpp LINKS glocal_base)
 glocal_library(glocal_store_processes
-  SOURCES link_relays.cpp store_processes.cpp
-  LINKS glocal_actors_store glocal_launcher glocal_child_process nlohmann_json::nlohmann_json)
+  SOURCES store_processes.cpp
+  LINKS glocal_actors_store glocal_launcher glocal_child_process glocal_link_relays nlohmann_json::nlohmann_json)
 target_precompile_headers(glocal_store_processes REUSE_FROM glocal_caf_pch)
 
 glocal_library(glocal_store_workload
