@@ -138,6 +138,11 @@ std::vector<slot_revision> watch_merge::positions() const {
   return out;
 }
 
+bool watch_merge::is_behind(slot_id slot) const {
+  const auto stream = streams_.find(slot);
+  return stream != streams_.end() && !stream->second.current;
+}
+
 std::size_t watch_merge::key_count() const noexcept {
   std::size_t total = 0;
   for (const auto& [slot, stream] : streams_)

@@ -37,6 +37,8 @@ public:
   /// How far each slot was delivered, ascending; without those of which nothing was.
   [[nodiscard]] std::vector<slot_revision> positions() const;
   [[nodiscard]] bool live() const noexcept { return live_; }
+  /// Its stream is amid a snapshot, or amid what was missed.
+  [[nodiscard]] bool is_behind(slot_id slot) const;
   [[nodiscard]] std::size_t key_count() const noexcept;
 
 private:

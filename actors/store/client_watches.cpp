@@ -209,12 +209,16 @@ void client_watches::on_events(const std::string& from, store::watch_events&& ev
     return subscribe(name);
   }
   ++fed.sequence;
-  if (!events.records.empty() && events.records.back().what == store::watch_record::kind::snapshot_entry)
-    runtime::cast(&self_, transport_, attempts_.address_of(*node),
-                  frame(frame_kind::watch_taken, store::watch_cancel{events.subscription}));
+  if (events.records.empty())
+    return;
+  const auto last_slot = events.records.back().slot;
+  const bool is_amid_snapshot = events.records.back().what == store::watch_record::kind::snapshot_entry;
   std::vector<store::watch_event> out;
   watch.merge.deliver(events.subscription, std::move(events.records),
                       [&](const store::watch_event& event) { out.push_back(event); });
+  if (is_amid_snapshot || watch.merge.is_behind(last_slot))
+    runtime::cast(&self_, transport_, attempts_.address_of(*node),
+                  frame(frame_kind::watch_taken, store::watch_cancel{events.subscription}));
   deliver(name, watch, std::move(out));
 }
 

@@ -1,8 +1,8 @@
 // Watches of other nodes: streams of what shards publish, and the marks that say how far each is.
 //
 // A client gets records as fast as it takes them and no faster: what its connection has no room for would be lost, and
-// a table that is larger than that room would begin again for ever. Snapshots get less still: so much as keeps the
-// client's other answers from waiting long behind them (background_window.hpp).
+// a table that is larger than that room would begin again for ever. Snapshots and missed changes get less still: so
+// much as keeps the client's other answers from waiting long behind them (background_window.hpp).
 
 #include "actors/store/frames.hpp"
 #include "actors/store/store_node.hpp"
@@ -168,7 +168,7 @@ void store_node::send_records(const std::string& client, watcher& to) {
     if (await_reader(id, each))
       continue;
     std::optional<std::size_t> pace;
-    if (const auto rows = each.waiting.snapshot_bytes(); rows <= each.unpaced_bytes) {
+    if (const auto rows = each.waiting.paced_bytes(); rows <= each.unpaced_bytes) {
       each.unpaced_bytes -= rows;
     } else if (!each.waiting.is_urgent()) {
       if (to.untaken_bytes + least_window_bytes > to.window.size()) {
@@ -183,7 +183,7 @@ void store_node::send_records(const std::string& client, watcher& to) {
                                         store::encode(each.subscription, ++each.sequence, next.records));
     to.sent_bytes += runtime::flow_cost(events.view().size());
     runtime::cast(this, transport_, {client, std::string{store_client_name}}, std::move(events));
-    if (pace && next.ends_amid_snapshot) {
+    if (pace && next.ends_amid_beginning) {
       to.untaken_bytes += each.untaken_bytes = next.bytes;
       each.sent = now();
     } else if (!each.waiting.empty()) {

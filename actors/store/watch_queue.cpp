@@ -13,8 +13,10 @@ std::size_t size_of(const store::watch_record& record) noexcept {
   return payload_bytes(record.entry) + record_framing_bytes;
 }
 
-bool is_snapshot_row(const store::watch_record& record) noexcept {
-  return record.what == store::watch_record::kind::snapshot_entry;
+/// A row of a snapshot, or a change that was missed. @param last of those that it came with.
+bool is_paced(const store::watch_record& record, const store::watch_record& last) noexcept {
+  using enum store::watch_record::kind;
+  return record.what == snapshot_entry || (last.what == resumed && record.what != resumed);
 }
 
 /// The rows themselves are their table's.
@@ -30,7 +32,7 @@ void watch_queue::add(store::shared_records records, std::shared_ptr<const store
   const bool is_beginning = ends_beginning(all.back());
   for (const auto& record : all) {
     bytes_ += size_of(record);
-    listed_bytes_ += is_snapshot_row(record) ? size_of(record) : 0;
+    listed_bytes_ += is_paced(record, all.back()) ? size_of(record) : 0;
   }
   if (rows) {
     bytes_ += size_of(*rows);
@@ -59,25 +61,25 @@ std::optional<store::part_order> watch_queue::unread(std::size_t most_bytes) con
 watch_queue::frame watch_queue::take_frame(std::optional<std::size_t> pace) {
   frame out;
   const auto has_room = [&](bool is_row_next) {
-    const bool may_end = pace && out.ends_amid_snapshot;
+    const bool may_end = pace && out.ends_amid_beginning;
     return out.bytes < frame_bytes && (!may_end || (out.bytes < *pace && (is_row_next || listed_bytes_ > 0)));
   };
   while (!empty() && !unread()) {
     auto& first = *parts_.begin();
     auto& [owner, records] = first.told;
-    if (!has_room(first.rows || is_snapshot_row(records.front())))
+    if (!has_room(first.rows || is_paced(records.front(), records.back())))
       break;
     if (first.rows) {
       read_rows(first, std::min(frame_bytes - out.bytes, pace.value_or(frame_bytes)), out);
       continue;
     }
     std::size_t count = 0;
-    for (; count < records.size() && has_room(is_snapshot_row(records[count])); ++count) {
+    for (; count < records.size() && has_room(is_paced(records[count], records.back())); ++count) {
       const auto size = size_of(records[count]);
-      out.ends_amid_snapshot = is_snapshot_row(records[count]);
+      out.ends_amid_beginning = is_paced(records[count], records.back());
       out.bytes += size;
       bytes_ -= size;
-      listed_bytes_ -= out.ends_amid_snapshot ? size : 0;
+      listed_bytes_ -= out.ends_amid_beginning ? size : 0;
     }
     if (count < records.size()) {
       out.records.push_back({owner, records.first(count)});
@@ -99,7 +101,7 @@ void watch_queue::read_rows(part& from, std::size_t most_bytes, frame& into) {
   const auto read = std::make_shared<std::vector<store::watch_record>>();
   for (const auto& row : found.rows)
     into.bytes += size_of(read->emplace_back(snapshot_record(slot, row)));
-  into.ends_amid_snapshot |= !read->empty();
+  into.ends_amid_beginning |= !read->empty();
   into.records.push_back({read, *read});
   rows.next = found.end;
   if (found.is_last) {

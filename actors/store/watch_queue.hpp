@@ -23,7 +23,7 @@ public:
     std::vector<store::shared_records> records{};
     std::size_t bytes = 0;
     /// A client answers such a one (frame_kind::watch_taken).
-    bool ends_amid_snapshot = false;
+    bool ends_amid_beginning = false;
   };
 
   /// It is the last of what a slot begins with: of its snapshot, or of what was missed.
@@ -38,15 +38,15 @@ public:
   /// What unread() said.
   void take_back(store::checkpoint_part read) { parts_.front().rows->ahead = std::move(read); }
   /// REQUIRES: nothing is unread().
-  /// @param pace one with rows of snapshots has about so many bytes, and ends amid a snapshot unless many changes
+  /// @param pace one with what slots begin with has about so many bytes, and ends amid that unless many changes
   /// follow.
   [[nodiscard]] frame take_frame(std::optional<std::size_t> pace = std::nullopt);
 
   [[nodiscard]] bool empty() const noexcept { return bytes_ == 0; }
   /// Of memory that it keeps. More than `frame_bytes` while a large snapshot is not read to its end.
   [[nodiscard]] std::size_t bytes() const noexcept { return bytes_; }
-  /// Those of them that are rows of snapshots.
-  [[nodiscard]] std::size_t snapshot_bytes() const noexcept { return listed_bytes_ + unread_bytes_; }
+  /// Those of them that are rows of snapshots, or changes that were missed.
+  [[nodiscard]] std::size_t paced_bytes() const noexcept { return listed_bytes_ + unread_bytes_; }
   /// On its way to overflow.
   [[nodiscard]] bool is_urgent() const noexcept { return bytes_ > beginning_bytes_ + most_behind_bytes / 8; }
   [[nodiscard]] bool overflows() const noexcept { return bytes_ > beginning_bytes_ + most_behind_bytes; }
@@ -71,7 +71,7 @@ private:
   store::few_queue<part> parts_;
   /// All that waits; and of what slots begin with (snapshots, or what was missed), how much came since nothing did.
   std::size_t bytes_ = 0, beginning_bytes_ = 0;
-  /// Of snapshots' rows that wait as records, and of those that are still to be read.
+  /// Of what is paced and waits as records, and of rows that are still to be read.
   std::size_t listed_bytes_ = 0, unread_bytes_ = 0;
 };
 
