@@ -5,6 +5,7 @@ glocal_library(glocal_actors_store
           shard_actor.cpp shard_actor_cold_rows.cpp shard_actor_generations.cpp shard_actor_records.cpp slot_meters.cpp store_cache.cpp store_client.cpp
           store_client_leases.cpp store_client_routes.cpp store_client_scans.cpp store_node.cpp store_node_disk.cpp store_node_leases.cpp
           store_node_slots.cpp store_node_watches.cpp watch_queue.cpp replica_outbox.cpp link_window.cpp shard_actor_admission.cpp
+          store_client_admission.cpp
   LINKS glocal_model glocal_policy glocal_store glocal_store_etcd glocal_runtime)
 target_precompile_headers(glocal_actors_store REUSE_FROM glocal_caf_pch)
 
@@ -14,5 +15,6 @@ glocal_test(actors_store_test
           store_register_kinds_test.cpp store_register_test.cpp store_repeats_test.cpp store_resize_test.cpp store_slow_disk_test.cpp
           store_threads_test.cpp background_window_test.cpp watch_queue_test.cpp store_leases_test.cpp store_disk_stories_test.cpp
           store_power_stories_test.cpp log_actor_test.cpp store_bursts_test.cpp replica_outbox_test.cpp link_window_test.cpp store_thin_links_test.cpp
+          client_window_test.cpp
   LINKS glocal_actors_store)
 target_precompile_headers(actors_store_test REUSE_FROM glocal_caf_pch)

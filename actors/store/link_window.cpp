@@ -1,7 +1,5 @@
 #include "actors/store/link_window.hpp"
 
-#include "runtime/transport.hpp"
-
 #include <algorithm>
 #include <utility>
 
@@ -10,8 +8,6 @@ namespace {
 
 /// 26 ms at 10 Mbit/s.
 constexpr std::uint64_t least_window_of_a_node = 32 << 10, least_window_of_a_shard = 8 << 10;
-/// A connection that is full refuses acknowledgements, too.
-constexpr std::uint64_t most_window_of_a_node = runtime::transport_limits{}.window_bytes / 4 * 3;
 constexpr std::uint64_t marks_a_window = 8;
 constexpr std::size_t most_open_marks = 256;
 constexpr std::chrono::seconds believed_after{2}, long_lull{10};
@@ -24,8 +20,7 @@ std::uint64_t scaled(std::uint64_t amount, std::chrono::duration<double> times,
 } // namespace
 
 link_window::link_window(std::size_t shards) noexcept
-    : most_{most_window_of_a_node / shards}, size_{std::max(least_window_of_a_node / shards, least_window_of_a_shard)},
-      portion_{size_} {}
+    : link_window{std::max(least_window_of_a_node / shards, least_window_of_a_shard), most_of_a_connection / shards} {}
 
 void link_window::sent(std::size_t amount) noexcept {
   sent_ += amount;

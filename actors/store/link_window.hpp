@@ -1,7 +1,8 @@
 #pragma once
-// How much a shard may have on its way to another store node: what has arrived there within the last `target`, and
-// a little more. So it doubles with each round trip while the link has room, a queue before the link is hardly longer
-// than the target, and all who share the link get equal parts. As FAST TCP (Wei et al., IEEE/ACM ToN 14(6), 2006).
+// How much a shard or a client may have on its way to a store node: what has arrived there within the last `target`,
+// and a little more. So it doubles with each round trip while the link has room, a queue before the link is hardly
+// longer than the target, and all who share the link get equal parts. As FAST TCP (Wei et al., IEEE/ACM ToN 14(6),
+// 2006).
 //
 // The connection's own window lets a thin link queue seconds, and members that answer so late are dropped
 // (docs/store.md, "Thin links between store nodes").
@@ -9,6 +10,7 @@
 // What has arrived it learns from *marks*: numbered questions behind the bytes, which the other node answers before
 // any disk is involved. It decides when something is sent, never what is true. Pure value; amounts are bytes.
 
+#include "runtime/transport.hpp"
 #include "store/types.hpp"
 
 #include <algorithm>
@@ -19,18 +21,31 @@
 
 namespace glocal::actors {
 
+/// Tables whose use grows with the traffic, and waits for windows. The others steer it, which is needed most when there
+/// is too much.
+[[nodiscard]] constexpr bool is_bulk(store::table of) noexcept {
+  return of == store::table::flows || of == store::table::user;
+}
+
 class link_window {
 public:
   /// A quarter of the time in which a member has to get on: its answer waits in the queue of the way back, too. Over a
-  /// long link it is twice the quickest round trip.
+  /// long link it is twice the quickest round trip, or somewhat more than one that has been steady; 0.6 s at most.
   static constexpr std::chrono::milliseconds target{150};
+  /// A connection that is full refuses acknowledgements, too.
+  static constexpr std::size_t most_of_a_connection = runtime::transport_limits{}.window_bytes / 4 * 3;
+  /// What an operation takes in a frame, about, without its key and its value.
+  static constexpr std::size_t beside_a_row = 16;
 
+  link_window(std::size_t least, std::size_t most) noexcept : most_{most}, size_{least}, portion_{least} {}
   /// @param shards of this node, which have a window each.
   explicit link_window(std::size_t shards) noexcept;
 
   [[nodiscard]] std::size_t size() const noexcept { return std::min(size_, most_); }
   /// For anything, however large.
-  [[nodiscard]] bool has_room() const noexcept { return sent_ - arrived_ + reserved_ < size(); }
+  [[nodiscard]] bool has_room(std::size_t behind = 0) const noexcept {
+    return sent_ - arrived_ + reserved_ + behind < size();
+  }
   /// What the link carries in a quarter of the target, as far as is known: a message that keeps nobody waiting.
   [[nodiscard]] std::size_t portion() const noexcept { return portion_; }
 

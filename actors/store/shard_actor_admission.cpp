@@ -18,19 +18,13 @@ constexpr std::chrono::milliseconds admission_patience{200};
 constexpr std::chrono::milliseconds cut_off_after{600};
 constexpr std::chrono::minutes shed_warning_pause{1};
 
-/// Those whose writes grow with the traffic. The others steer it, which is needed most when there is too much.
-constexpr bool is_bulk(store::table of) noexcept {
-  return of == store::table::flows || of == store::table::user;
-}
-
 /// What it takes on a link, about; 0 unless it writes in bulk.
 std::size_t bulk_bytes(const store::replica_event& event) noexcept {
-  constexpr std::size_t beside_a_row = 16;
   std::size_t total = 0;
   if (const auto* batch = std::get_if<store::batch_event>(&event))
     for (const auto& op : batch->operations)
       if (op.what != store::operation_view::kind::get && is_bulk(op.table))
-        total += beside_a_row + op.key.size() + op.value.size();
+        total += link_window::beside_a_row + op.key.size() + op.value.size();
   return total;
 }
 

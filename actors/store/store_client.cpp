@@ -44,14 +44,6 @@ failed_attempt classify(const caf::error& fault) {
   return {store_error::invalid, true, false};
 }
 
-bool is_write(const store::operation& op) {
-  return !std::holds_alternative<store::get_op>(op);
-}
-
-bool has_changed_row(const store::operation& op, const store::op_result& result) {
-  return result.ok() && is_write(op);
-}
-
 /// A store node sends back neither the key nor what a write has written.
 void complete(store::op_result& result, store::operation& by) {
   std::visit(
@@ -143,6 +135,8 @@ void store_client::execute(store::batch&& operations, std::chrono::milliseconds 
   owner->started = now();
   owner->deadline = owner->started + within;
   owner->patience = at_most_once && std::ranges::any_of(operations, is_write) ? within : std::chrono::milliseconds{};
+  owner->is_bulk = std::ranges::any_of(operations, [](const auto& op) { return is_bulk(table_of(op)); });
+  owner->has_begun = false;
   ++calls_;
   operations_ += owner->open;
   open_operations_ += owner->open;
@@ -152,38 +146,6 @@ void store_client::execute(store::batch&& operations, std::chrono::milliseconds 
     line_up({owner, i, std::move(op), slot});
   }
   wake_flush();
-}
-
-void store_client::take_call_along(const call* owner, std::vector<item>& full, lane::waiting_flight& next) {
-  const auto own =
-      std::find_if(full.rbegin(), full.rend(), [&](const item& each) { return each.owner != owner; }).base();
-  for (auto& each : std::span{own, full.end()}) {
-    next.bytes += payload_bytes(each.op);
-    next.has_writes |= is_write(each.op);
-    next.items->push_back(std::move(each));
-  }
-  full.erase(own, full.end());
-}
-
-void store_client::line_up(item&& one) {
-  auto& to = lanes_[node_of(one.slot)];
-  const auto bytes = payload_bytes(one.op);
-  const auto patience = one.owner->patience;
-  const bool steers = table_of(one.op) == store::table::placement;
-  auto last = std::find_if(to.queue.rbegin(), to.queue.rend(),
-                           [&](const auto& each) { return each.patience == patience && each.steers == steers; });
-  if (last == to.queue.rend() || last->items->size() == store::limits::batch_operations ||
-      last->bytes + bytes > store::limits::batch_bytes) {
-    lane::waiting_flight next{.items = std::make_shared<std::vector<item>>(), .steers = steers, .patience = patience};
-    next.items->reserve(to.usual);
-    if (last != to.queue.rend())
-      take_call_along(one.owner, *last->items, next);
-    to.queue.push_back(std::move(next));
-    last = to.queue.rbegin();
-  }
-  last->bytes += bytes;
-  last->has_writes |= is_write(one.op);
-  last->items->push_back(std::move(one));
 }
 
 void store_client::answer(caller& who, store::batch_reply reply, std::vector<std::uint32_t> places) {
@@ -213,8 +175,9 @@ void store_client::flush() {
     tell(who, std::move(replies));
   for (std::size_t node = 0; node < lanes_.size(); ++node) {
     auto& lane = lanes_[node];
-    while (!lane.queue.empty() && may_send(node))
+    for (admit_deferred(lane); !lane.queue.empty() && may_send(node); admit_deferred(lane))
       send_flight(node);
+    probe(node);
     if (!lane.queue.empty() && lane.flights < settings_.max_flights && !std::exchange(silence_armed_, true))
       delayed_send(this, silence, messages::run{[this] {
                      silence_armed_ = false;
@@ -257,7 +220,9 @@ void store_client::send_flight(std::size_t node) {
   const bool is_in_round = goes_in_rounds(lane.queue.front());
   const bool is_patient = lane.queue.front().patience.count() > 0;
   const auto items = std::move(lane.queue.front().items);
+  const auto amount = lane.window.amount_of(items->size(), lane.queue.front().bytes);
   lane.queue.pop_front();
+  lane.admitted = nullptr;
   const auto begun = now();
   auto first_deadline = store::timestamp::max(), last_deadline = begun;
   std::erase_if(*items, [&](item& each) {
@@ -280,6 +245,7 @@ void store_client::send_flight(std::size_t node) {
   lane.sent = begun;
   const auto ticket = is_in_round ? round_.ask(node, begun) : request_round::ticket{};
   const auto frame = ++frames_;
+  lane.window.sent(frame, amount, begun);
   const auto timeout = attempts_.timeout(node);
   if (is_patient) {
     lane.patient.emplace(frame, items);
@@ -288,26 +254,30 @@ void store_client::send_flight(std::size_t node) {
   const auto wait = std::max(timeout, is_patient ? time_until(last_deadline) : 0ms);
   if (time_until(first_deadline) < wait)
     leave_at(first_deadline, items);
-  const auto leave_lane = [this, node, frame, is_patient] {
+  const auto leave_lane = [this, node, frame, is_patient, amount] {
+    lanes_[node].window.ended(amount, now());
     if (!is_patient || lanes_[node].patient.erase(frame) > 0)
       --lanes_[node].flights;
   };
   attempts_.make(
       node, actors::frame(frame_kind::batch_request, operations), wait,
-      [this, node, items, ticket, leave_lane](const runtime::wire_message& reply) {
+      [this, node, frame, items, ticket, leave_lane](const runtime::wire_message& reply) {
         round_.answered(node, ticket, now());
-        leave_lane();
+        lanes_[node].window.answered(frame, now());
         land(node, items, reply);
+        leave_lane();
         items->clear();
       },
       [this, node, items, ticket, leave_lane](const caf::error& fault) {
         const auto attempt = classify(fault);
         round_.end(ticket);
-        leave_lane();
+        if (attempt.why == store_error::unavailable)
+          lanes_[node].window.disconnected();
         if (attempt.retry)
           crash(node, items, attempt.why, attempt.may_have_happened);
         else
           fail(items, attempt.why);
+        leave_lane();
         items->clear();
         wake_flush();
       });
@@ -343,6 +313,7 @@ void store_client::note_failed(std::size_t node, const flight& items) {
   lanes_[node].failed = now();
   for (const auto& one : *items)
     move_on(one.slot, node);
+  review_deferred(node);
 }
 
 void store_client::land(std::size_t node, const flight& items, const runtime::wire_message& reply) {
@@ -356,6 +327,7 @@ void store_client::land(std::size_t node, const flight& items, const runtime::wi
     return fail(items, sound ? decoded->error() : store_error::invalid);
   auto& outcome = **decoded;
   lanes_[node].failed.reset();
+  lanes_[node].window.note_results(items->size() - outcome.cut, reply.view().size());
   struct verdict {
     store_error why;
     bool at_once;
@@ -374,7 +346,7 @@ void store_client::land(std::size_t node, const flight& items, const runtime::wi
       continue;
     if (const auto fault = elsewhere.find(one.slot); fault != elsewhere.end()) {
       one.repeated |= fault->second.why == store_error::timeout;
-      again(std::move(one), fault->second.why, fault->second.at_once);
+      turn_back(std::move(one), node, fault->second.why, fault->second.at_once);
     } else if (i < whole || !result.found || has_changed_row(one.op, result)) {
       finish(std::move(one), std::move(result), node);
     } else if (one.is_overtaken || one.owner->found_bytes > store::limits::found_bytes) {
@@ -407,8 +379,14 @@ void store_client::crash(std::size_t node, const flight& items, store_error why,
   for (auto& one : *items) {
     one.repeated |= may_have_happened;
     if (!one.has_left())
-      again(std::move(one), why, false);
+      turn_back(std::move(one), node, why, false);
   }
+}
+
+void store_client::turn_back(item&& one, std::size_t node, store_error why, bool at_once) {
+  if (auto& window = lanes_[node].window; why == store_error::overloaded)
+    window.refused(window.amount_of(1, payload_bytes(one.op)), now());
+  again(std::move(one), why, at_once);
 }
 
 void store_client::again(item&& one, store_error why, bool at_once) {
@@ -416,7 +394,9 @@ void store_client::again(item&& one, store_error why, bool at_once) {
   at_once = at_once && ++one.redirects % 4 != 0;
   const bool lost =
       (is_write(one.op) && is_volatile(table_of(one.op))) || (one.repeated && one.owner->patience.count() > 0);
-  if (lost || one.owner->deadline <= now() + (at_once ? std::chrono::milliseconds{0} : settings_.retry_pause))
+  // A node takes its time to shed, and a deadline amid that would leave the outcome unknown.
+  const auto to_shed = why == store_error::overloaded ? settings_.attempt_timeout / 2 : 0ms;
+  if (lost || one.owner->deadline <= now() + (at_once ? 0ms : settings_.retry_pause) + to_shed)
     return fail(one, one.repeated ? store_error::timeout : why);
   ++retries_;
   if (at_once) {
@@ -574,6 +554,7 @@ runtime::state_entries store_client::state_summary() const {
           {"retries", std::to_string(retries_)},
           {"redirects", std::to_string(redirects_)},
           {"failures", std::to_string(failures_)},
+          {"shed", std::to_string(shed_)},
           {"latency_p50_us", microseconds(0.5)},
           {"latency_p99_us", microseconds(0.99)},
           {"leases", std::to_string(leases_.size())},

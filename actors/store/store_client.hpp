@@ -15,15 +15,18 @@
 // store/repeated_write.hpp. A plain put or erase may happen twice so, and a put-if-absent whose row was erased in
 // between: where that matters, ask for `at_most_once`. Such writes have requests of their own, whose answers are waited
 // for until the deadline. Volatile tables are not retried: their writers repeat themselves anyway, and an old value
-// must not overtake a newer one. Order is kept per caller and store node while nothing is retried. What found a value
-// for which the answer had no room has changed nothing, and is asked again.
+// must not overtake a newer one. Order is kept per caller and store node while nothing is retried, but that calls
+// without a row of `flows` or `user` overtake those that wait for a window. What found a value for which the answer
+// had no room has changed nothing, and is asked again.
 //
 // A deadline is its caller's alone: it neither ends a request that others share, nor says that a node has failed.
 //
-// Files: store_client.cpp; store_client_routes.cpp (where slots are); store_client_leases.cpp; store_client_scans.cpp.
+// Files: store_client.cpp; store_client_admission.cpp (what goes into the next request); store_client_routes.cpp (where
+// slots are); store_client_leases.cpp; store_client_scans.cpp.
 
 #include "actors/store/attempts.hpp"
 #include "actors/store/client_watches.hpp"
+#include "actors/store/client_window.hpp"
 #include "actors/store/messages.hpp"
 #include "actors/store/names.hpp"
 #include "actors/store/request_round.hpp"
@@ -31,6 +34,7 @@
 #include "runtime/observed.hpp"
 #include "runtime/transport.hpp"
 #include "store/hash_ring.hpp"
+#include "store/page_pace.hpp"
 
 #include <caf/response_promise.hpp>
 
@@ -94,6 +98,9 @@ private:
     store::timestamp started, deadline;
     /// All its time, when it writes at most once; else 0.
     std::chrono::milliseconds patience{};
+    bool is_bulk = false;
+    /// Some of it has been admitted.
+    bool has_begun = false;
   };
   struct item {
     /// There until this has an outcome.
@@ -135,6 +142,13 @@ private:
       std::chrono::milliseconds patience{};
     };
     std::deque<waiting_flight> queue;
+    client_window window;
+    /// Wait for room in it; there have been some ever since that time.
+    std::deque<item> deferred;
+    store::timestamp defers_since{};
+    /// The last one of which something was put into `queue`: the rest follows, whatever the window says.
+    const call* admitted = nullptr;
+    bool is_probed = false;
     /// Of the last flight: the next one has hardly more.
     std::size_t usual = 0;
     /// Requests under way.
@@ -158,6 +172,14 @@ private:
   /// Of puts that were refused for their lease.
   static void find_overtaken_puts(std::span<item> items, std::span<const store::op_result> results);
   void line_up(item&& one);
+  [[nodiscard]] bool may_admit(lane& to, const item& one);
+  static void admit(lane& to, item&& one);
+  void admit_deferred(lane& of);
+  void review_deferred_later();
+  /// Those whose slots have moved follow them; those whose answers would come too late are shed.
+  void review_deferred(std::size_t node);
+  /// If that may let in what is deferred.
+  void probe(std::size_t node);
   void flush();
   [[nodiscard]] bool may_send(std::size_t node) const;
   [[nodiscard]] bool goes_in_rounds(const lane::waiting_flight& next) const;
@@ -173,6 +195,8 @@ private:
   void crash(std::size_t node, const flight& items, store::store_error why, bool may_have_happened);
   /// Tries an operation again, at once or after a pause, unless its caller's time is over.
   void again(item&& one, store::store_error why, bool at_once);
+  /// Likewise, from a request to this node.
+  void turn_back(item&& one, std::size_t node, store::store_error why, bool at_once);
   /// A node says the slot is elsewhere. Whether that is worth trying at once.
   bool redirect(store::slot_id slot, std::size_t from, const store::node_name& primary);
   void move_on(store::slot_id slot, std::size_t from);
@@ -213,6 +237,12 @@ private:
   void go_on(const std::shared_ptr<lease_round>& round, std::size_t node);
   static void settle(lease_round& round);
 
+  [[nodiscard]] static bool is_write(const store::operation& op) noexcept {
+    return !std::holds_alternative<store::get_op>(op);
+  }
+  [[nodiscard]] static bool has_changed_row(const store::operation& op, const store::op_result& result) noexcept {
+    return result.ok() && is_write(op);
+  }
   [[nodiscard]] static bool worth_a_retry(store::store_error why) noexcept {
     using enum store::store_error;
     return why == unavailable || why == overloaded || why == timeout;
@@ -235,6 +265,7 @@ private:
   attempts attempts_{*this, transport_, settings_.ring, settings_.attempt_timeout};
   client_watches watches_;
   request_round round_{lanes_.size()};
+  store::page_pace pace_;
   store::revision placement_ = 0;
   bool refreshing_ = false;
   std::optional<std::uint64_t> store_id_;
@@ -251,14 +282,14 @@ private:
   std::deque<call> call_pool_;
   std::vector<call*> idle_calls_;
   std::size_t open_operations_ = 0;
-  bool flush_pending_ = false, pause_armed_ = false, silence_armed_ = false;
+  bool flush_pending_ = false, pause_armed_ = false, silence_armed_ = false, review_armed_ = false;
   /// Answers of this turn, by caller.
   std::vector<std::pair<caf::actor, store_messages::executed_all>> answers_;
   /// Calls with a part to be answered when all of the flight that has landed has been looked at.
   std::vector<call*> parts_;
   /// Wait for the end of the pause that runs.
   std::vector<item> paused_;
-  std::uint64_t calls_ = 0, operations_ = 0, failures_ = 0, retries_ = 0, redirects_ = 0, frames_ = 0;
+  std::uint64_t calls_ = 0, operations_ = 0, failures_ = 0, retries_ = 0, redirects_ = 0, frames_ = 0, shed_ = 0;
   histogram latency_;
 };
 

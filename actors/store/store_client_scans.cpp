@@ -3,6 +3,7 @@
 #include "actors/store/store_client.hpp"
 #include "store/page_builder.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace glocal::actors {
@@ -43,7 +44,7 @@ caf::response_promise store_client::scan(messages::scan& request) {
 }
 
 void store_client::scan_on(const std::shared_ptr<running_scan>& scan) {
-  const auto room = static_cast<std::uint32_t>(scan->page->room());
+  const auto room = static_cast<std::uint32_t>(std::min(scan->page->room(), pace_.rows()));
   for (auto& [slot, after] : scan->page->to_ask())
     scan_slot(scan, {scan->asked.from, scan->asked.prefix, room, slot, std::move(after)}, 1);
 }
@@ -71,6 +72,8 @@ void store_client::scan_slot(const std::shared_ptr<running_scan>& scan, const st
   };
   const auto retry = [=, this](store_error why) {
     move_on(slot, node);
+    if (why == store_error::timeout)
+      pace_.timed_out(request.limit);
     // A node that is slow still works at all of them: asked again side by side, it would never answer in time.
     if (!scan->page || (why != store_error::unavailable && scan->page->put_off(slot)))
       return;
@@ -84,13 +87,14 @@ void store_client::scan_slot(const std::shared_ptr<running_scan>& scan, const st
   };
   ask(
       node, frame_kind::scan_request, store::encode(request), scan->deadline,
-      [=, this](const runtime::wire_message& reply) {
+      [=, this, sent = now()](const runtime::wire_message& reply) {
         auto part = store::decode_scan_reply(reply.view());
         if (!part)
           return end_with(unexpected{store_error::invalid});
         if (!*part)
           return worth_a_retry(part->error()) ? retry(part->error()) : end_with(*part);
         routes_[slot].in_vain = 0;
+        pace_.answered((*part)->entries.size(), now() - sent);
         end_with(std::move(*part));
       },
       [=](store_error why, bool again) { again ? retry(why) : end_with(unexpected{why}); });

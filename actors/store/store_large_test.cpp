@@ -50,7 +50,20 @@ struct large_cluster : store_cluster {
       return {false, frame.to == "e1" ? by : 0ms};
     });
   }
+  /// 2 Mbit/s.
+  void thin_link_to_watcher() {
+    sim.network().set_faults([this](const runtime::frame_event& frame) -> runtime::frame_verdict {
+      if (frame.to != "e1")
+        return {};
+      free_at = std::max(free_at, sim.now()) + 4us * static_cast<int>(frame.bytes);
+      const auto wait = std::chrono::ceil<std::chrono::milliseconds>(free_at - sim.now());
+      longest_wait = std::max(longest_wait, wait);
+      return {.delay = wait};
+    });
+  }
 
+  store::timestamp free_at{};
+  std::chrono::milliseconds longest_wait{};
   caf::actor writers_client = add_client(sim.node("e2"));
   remote_store writer{sim.own(sim.system().spawn<store_user>("writer", writers_client))};
 };
@@ -93,16 +106,7 @@ TEST_CASE_METHOD(large_cluster, "watches that begin over a thin link leave room 
   for (store::slot_id slot = 0; slot < slots; ++slot)
     fill(table::user, keys_of(slot, table::user, rows), std::string(100, 'v'));
   sim.advance(500ms);
-  store::timestamp free_at{};
-  std::chrono::milliseconds longest_wait{};
-  sim.network().set_faults([&](const runtime::frame_event& frame) -> runtime::frame_verdict {
-    if (frame.to != "e1")
-      return {};
-    free_at = std::max(free_at, sim.now()) + 4us * static_cast<int>(frame.bytes); // 2 Mbit/s
-    const auto wait = std::chrono::ceil<std::chrono::milliseconds>(free_at - sim.now());
-    longest_wait = std::max(longest_wait, wait);
-    return {.delay = wait};
-  });
+  thin_link_to_watcher();
   std::array<contract_copy, 3> copies;
   for (auto& copy : copies)
     watch(copy, table::user);
@@ -113,6 +117,36 @@ TEST_CASE_METHOD(large_cluster, "watches that begin over a thin link leave room 
     CHECK(copy.count(kind::live) == 1);
     CHECK(copy.count(kind::put) == slots * rows);
   }
+}
+
+TEST_CASE_METHOD(large_cluster, "a watch gets what it has missed over a thin link, and leaves room for others") {
+  contract_copy copy;
+  watch(copy, table::user);
+  sim.advance(1s);
+  sim.network().partition({{"e1"}, {"s1", "s2", "s3"}});
+  for (store::slot_id slot = 0; slot < 32; ++slot)
+    fill(table::user, keys_of(slot, table::user, 100), std::string(2000, 'v'));
+  sim.advance(1s);
+  thin_link_to_watcher();
+  sim.network().heal();
+  sim.advance(35s); // the rows take 27 s
+  sim.network().set_faults({});
+  CHECK(copy.count(kind::resync) == 0);
+  CHECK(copy.count(kind::put) == 3200);
+  CHECK(longest_wait < store_client_settings{}.attempt_timeout);
+}
+
+TEST_CASE_METHOD(large_cluster, "a scan whose page was too large for a thin link goes on with smaller ones") {
+  fill(table::user, keys_of(0, table::user, 3000), std::string(600, 'v'));
+  thin_link_to_watcher();
+  CHECK_FALSE(scan("", ""));
+  sim.advance(8s);
+  std::size_t rows = 0;
+  for (auto page = scan("", ""); page; page = scan("", page->continuation))
+    if (rows += page->entries.size(); page->continuation.empty())
+      break;
+  sim.network().set_faults({});
+  CHECK(rows == 3000);
 }
 
 TEST_CASE_METHOD(large_cluster, "a snapshot goes on when a client's answer is lost, or another one ends unanswered") {

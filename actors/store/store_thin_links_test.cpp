@@ -1,4 +1,4 @@
-// More is written than the links between store nodes carry.
+// More is asked of the store than its links carry.
 
 #include "actors/store/store_cluster_test.hpp"
 
@@ -9,17 +9,20 @@ using namespace std::chrono_literals;
 namespace {
 
 struct thin_cluster : store_cluster {
-  /// Each way, 10 Mbit/s; and how many rows a second three primaries get through that.
+  enum class links { between_nodes, into_nodes, of_client };
+  /// Each way, 10 Mbit/s: 100 rows a second.
   static constexpr auto byte_time = 800ns;
-  static constexpr std::size_t row_bytes = 12'500, capacity = 300;
+  static constexpr std::size_t row_bytes = 12'500;
 
   thin_cluster() {
     sim.network().set_faults([this](const runtime::frame_event& frame) -> runtime::frame_verdict {
-      if (!hosts.contains(frame.from) || !hosts.contains(frame.to) || frame.from == frame.to)
+      client_bytes += frame.from == "e1" ? static_cast<double>(frame.bytes) : 0;
+      const auto link = link_of(frame);
+      if (link.empty() || frame.from == frame.to)
         return {};
       if (frame.from == cut_off || frame.to == cut_off)
         return {.drop = true};
-      auto& until = busy[frame.from + frame.to];
+      auto& until = busy[link];
       until = std::max(until, sim.now()) + byte_time * static_cast<int>(frame.bytes);
       longest_queue = std::max(longest_queue, until - sim.now());
       return {.delay = std::chrono::ceil<std::chrono::milliseconds>(until - sim.now())};
@@ -27,16 +30,35 @@ struct thin_cluster : store_cluster {
   }
   ~thin_cluster() override { sim.network().set_faults({}); }
 
+  /// None where it is not thin.
+  [[nodiscard]] std::string link_of(const runtime::frame_event& frame) const {
+    const bool from_store = hosts.contains(frame.from), to_store = hosts.contains(frame.to);
+    switch (thin) {
+    case links::between_nodes: return from_store && to_store ? frame.from + frame.to : "";
+    case links::into_nodes: return to_store ? frame.to : "";
+    case links::of_client: break;
+    }
+    return !from_store ? "up" : !to_store ? "down" : "";
+  }
   /// @param load of the capacity. @return what was acknowledged meanwhile, likewise.
   double offer(double load, std::chrono::seconds time) {
-    written = 0;
+    const double capacity = thin == links::between_nodes ? 300 : 100;
+    written = client_bytes = 0;
     double owed = 0;
     for (auto passed = 0ms; passed < time; passed += 10ms) {
-      for (owed += load * capacity / 100; owed >= 1; --owed)
-        user->execute({row("k" + std::to_string(++rows % 600))}, [this](const auto& done) { written += done ? 1 : 0; });
+      for (owed += load * capacity / 100; owed >= rows_a_call; owed -= rows_a_call)
+        user->execute(next_call(), [this](const auto& done) { written += done ? rows_a_call : 0; });
       sim.advance(10ms);
     }
     return written / capacity / static_cast<double>(time.count());
+  }
+  [[nodiscard]] store::batch next_call() {
+    store::batch out;
+    for (int i = 0; i < rows_a_call; ++i) {
+      const auto key = "k" + std::to_string(++rows % 600);
+      out.push_back(reads ? store::get_op{store::table::user, key} : row(key));
+    }
+    return out;
   }
   [[nodiscard]] static store::operation row(std::string key) {
     return store::put_op{store::table::user, std::move(key), std::string(row_bytes, 'v')};
@@ -56,8 +78,10 @@ struct thin_cluster : store_cluster {
   std::map<std::string, store::timestamp> busy;
   std::chrono::nanoseconds longest_queue{};
   std::string cut_off;
-  std::size_t rows = 0;
-  double written = 0;
+  links thin = links::between_nodes;
+  bool reads = false;
+  int rows = 0, rows_a_call = 1;
+  double written = 0, client_bytes = 0;
 };
 
 } // namespace
@@ -68,8 +92,51 @@ TEST_CASE_METHOD(thin_cluster, "thin links that are offered too much carry what 
   CHECK(longest_queue < 400ms);
   CHECK(view_changes() == before);
   CHECK(std::ranges::count(states("store shard", "shed"), "0") == 0);
+  CHECK(client_bytes < 1.5 * written * row_bytes); // what was refused is not offered again and again
   offer(0.3, 3s);
   CHECK(offer(0.3, 2s) > 0.29);
+}
+
+TEST_CASE_METHOD(thin_cluster, "a client that is asked too much fills its thin links no further than they carry") {
+  offer(0.5, 4s);
+  thin = links::of_client;
+  SECTION("with writes") {}
+  SECTION("with reads") {
+    reads = true;
+    offer(0.3, 2s);
+  }
+  SECTION("with writes, beside their copies") {
+    thin = links::into_nodes;
+  }
+  const auto before = view_changes();
+  offer(3, 3s);
+  CHECK(offer(3, 4s) > 0.7);
+  CHECK(longest_queue < store_client_settings{}.attempt_timeout);
+  CHECK(view_changes() == before);
+  const auto steering = start_op(store::put_op{store::table::instances, "fw-1", "here"});
+  const auto bulk = start_op(row("k"));
+  offer(3, 1s);
+  CHECK((*steering && **steering));
+  offer(0.3, 2s);
+  CHECK((*bulk && (**bulk || (*bulk)->error() == store::store_error::overloaded)));
+  CHECK(offer(0.3, 2s) > 0.28);
+}
+
+TEST_CASE_METHOD(thin_cluster, "a client with thin links sheds whole calls rather than parts of all") {
+  thin = links::of_client;
+  rows_a_call = 8;
+  offer(3, 3s);
+  CHECK(offer(3, 8s) > 0.5);
+}
+
+TEST_CASE_METHOD(thin_cluster, "what waits for the thin links to a node that falls silent follows its slots") {
+  thin = links::of_client;
+  offer(0.5, 1s);
+  sim.network().partition({{"s2"}, {"e1", "s1", "s3"}});
+  hold_back("s2", "store register");
+  CHECK(offer(0.5, 4s) > 0.49);
+  CHECK(state("store client", "failures") == "0");
+  sim.release_all();
 }
 
 TEST_CASE_METHOD(thin_cluster, "a node catches up over thin links without crowding out the writes") {
@@ -85,7 +152,7 @@ TEST_CASE_METHOD(thin_cluster, "a node catches up over thin links without crowdi
 }
 
 TEST_CASE_METHOD(thin_cluster,
-                 "behind a write that waits for thin links, a read keeps its place and a status is not shed") {
+                 "behind a write that waits for thin links, a read waits, too, and a status is not shed") {
   const auto slot_of = [&](store::table in, const std::string& key) {
     return store::slot_of(in, key, ring->slot_count());
   };

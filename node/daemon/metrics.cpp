@@ -228,6 +228,7 @@ void add_store(exposition& out, const records& all) {
   each(clients,
        {{"glocal_store_client_operations_total", "counter", "operations", "Operations this node asked the store for."},
         {"glocal_store_client_retries_total", "counter", "retries", "Frames sent again."},
+        {"glocal_store_client_shed_total", "counter", "shed", "Operations that found no room on the way to the store."},
         {"glocal_store_client_failures_total", "counter", "failures", "Calls that ended with an error."},
         {"glocal_store_client_watch_events_total", "counter", "watch_events", "Changes heard of."}});
   out.family("glocal_store_client_latency_seconds", "summary", "From a call to its answer.");

@@ -88,7 +88,8 @@ struct busy_node {
                  {{"instance", "fw-1"}, {"class", "firewall"}, {"healthy", "true"}, {"flows", "3"}}),
           record("store node", "store", {{"slots", "86"}, {"keys", "12"}, {"puts", "5"}}),
           record("store slot", "store/slot/17", {{"slot", "17"}, {"revision", "9"}, {"keys", "4"}}),
-          record("store client", "store/client", {{"latency_p50_us", "250"}}),
+          record("store client", "store/client", {{"latency_p50_us", "250"}, {"shed", "7"}}),
+          record("store shard", "store/shard/0", {{"shed", "6"}}),
           record("store cache", "store/cache",
                  {{"entries", "3"}, {"paths_hits", "8"}, {"paths_misses", "1"}, {"paths_live", "true"}})},
          peers,
@@ -156,6 +157,8 @@ TEST_CASE("metrics are what the node counts") {
            "glocal_service_refused_total{node=\"n1\",service=\"web\",reason=\"store_failures\"} 2\n",
            "glocal_vnf_instance_healthy{node=\"n1\",vnf=\"fw-1\",class=\"firewall\"} 1\n",
            "glocal_store_operations_total{node=\"n1\",kind=\"put\"} 5\n",
+           "glocal_store_shed_total{node=\"n1\",actor=\"store/shard/0\"} 6\n",
+           "glocal_store_client_shed_total{node=\"n1\"} 7\n",
            "glocal_store_keys{node=\"n1\"} 12\n",
            "glocal_store_slot_revision_total{node=\"n1\",slot=\"17\"} 9\n",
            "glocal_store_slot_keys{node=\"n1\",slot=\"17\"} 4\n",
@@ -186,8 +189,8 @@ TEST_CASE("metrics are what the node counts") {
            "glocal_actor_restarts_total{node=\"n1\",actor=\"edge/n1/service/web\"} 1\n",
            "glocal_dead_letters_total{node=\"n1\",from=\"@n2\",to=\"ghost\",kind=\"store.batch_request\"} 6\n",
            "glocal_dead_letters_total{node=\"n1\",from=\"-\",to=\"edge/n1/service/web\",kind=\"tick\"} 1\n",
-           "glocal_dead_letters_returned_total{node=\"n1\",from=\"edge/n1/switch\",to=\"ghost@n2\","
-           "kind=\"store.batch_request\"} 2\n",
+           ("glocal_dead_letters_returned_total{node=\"n1\",from=\"edge/n1/switch\",to=\"ghost@n2\","
+            "kind=\"store.batch_request\"} 2\n"),
            "glocal_node_info{node=\"n1\",version=\"0.1.0\",roles=\"edge,store\"} 1\n",
        })
     CHECK_THAT(text, Catch::Contains(line));

@@ -1,0 +1,129 @@
+// What goes into a store client's next request to a node. Calls in bulk wait here until the node's window has room
+// (client_window.hpp), not in the connection: there they would keep leases, watches and each other waiting until nobody
+// is answered in time. What can't be answered in time is shed, before it has cost a link anything.
+
+#include "actors/store/frames.hpp"
+#include "actors/store/store_client.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace glocal::actors {
+
+void store_client::line_up(item&& one) {
+  auto& to = lanes_[node_of(one.slot)];
+  if (!one.owner->is_bulk || (to.deferred.empty() && may_admit(to, one)))
+    return admit(to, std::move(one));
+  if (to.deferred.empty())
+    to.defers_since = now();
+  to.deferred.push_back(std::move(one));
+  review_deferred_later();
+}
+
+bool store_client::may_admit(lane& to, const item& one) {
+  // One call always goes: only a request that comes to nothing makes its slots be looked for elsewhere.
+  if (one.owner == to.admitted || (to.flights == 0 && to.queue.empty()))
+    return true;
+  std::size_t waiting = 0;
+  for (const auto& each : to.queue)
+    waiting += to.window.amount_of(each.items->size(), each.bytes);
+  return to.window.has_room(waiting, now());
+}
+
+void store_client::take_call_along(const call* owner, std::vector<item>& full, lane::waiting_flight& next) {
+  const auto own =
+      std::find_if(full.rbegin(), full.rend(), [&](const item& each) { return each.owner != owner; }).base();
+  for (auto& each : std::span{own, full.end()}) {
+    next.bytes += payload_bytes(each.op);
+    next.has_writes |= is_write(each.op);
+    next.items->push_back(std::move(each));
+  }
+  full.erase(own, full.end());
+}
+
+void store_client::admit(lane& to, item&& one) {
+  to.admitted = one.owner;
+  one.owner->has_begun = true;
+  const auto bytes = payload_bytes(one.op);
+  const auto patience = one.owner->patience;
+  const bool steers = table_of(one.op) == store::table::placement;
+  auto last = std::find_if(to.queue.rbegin(), to.queue.rend(),
+                           [&](const auto& each) { return each.patience == patience && each.steers == steers; });
+  if (last == to.queue.rend() || last->items->size() == store::limits::batch_operations ||
+      last->bytes + bytes > store::limits::batch_bytes) {
+    lane::waiting_flight next{.items = std::make_shared<std::vector<item>>(), .steers = steers, .patience = patience};
+    next.items->reserve(to.usual);
+    if (last != to.queue.rend())
+      take_call_along(one.owner, *last->items, next);
+    to.queue.push_back(std::move(next));
+    last = to.queue.rbegin();
+  }
+  last->bytes += bytes;
+  last->has_writes |= is_write(one.op);
+  last->items->push_back(std::move(one));
+}
+
+void store_client::admit_deferred(lane& of) {
+  for (; !of.deferred.empty() && may_admit(of, of.deferred.front()); of.deferred.pop_front())
+    admit(of, std::move(of.deferred.front()));
+}
+
+void store_client::review_deferred_later() {
+  if (!std::exchange(review_armed_, true))
+    later([this] {
+      review_armed_ = false;
+      for (std::size_t node = 0; node < lanes_.size(); ++node)
+        review_deferred(node);
+      wake_flush();
+    });
+}
+
+void store_client::review_deferred(std::size_t node) {
+  using enum store::store_error;
+  auto& from = lanes_[node];
+  // A window that has only just closed, as after a fail-over, is mostly open again in a moment.
+  const auto needed = std::min<store::timestamp::duration>(now() - from.defers_since, attempts_.timeout(node));
+  const auto why = has_just_failed(node) ? unavailable : overloaded;
+  std::erase_if(from.deferred, [&](item& one) {
+    if (node_of(one.slot) == node || one.owner->deadline <= now())
+      return false;
+    line_up(std::move(one));
+    return true;
+  });
+  // What is tried again has no time to wait for its turn twice.
+  if (const auto age = [](const item& one) { return one.owner->started; };
+      !std::ranges::is_sorted(from.deferred, {}, age))
+    std::ranges::stable_sort(from.deferred, {}, age);
+  std::erase_if(from.deferred, [&](item& one) {
+    const auto deadline = one.owner->deadline;
+    // Calls that have not begun give way first. Else each node got parts of other calls, and 2 % of them succeeded.
+    const auto last_chance = std::min(needed, (deadline - one.owner->started) / 3);
+    if (deadline - now() > (one.owner->has_begun ? last_chance : 2 * last_chance))
+      return false;
+    ++shed_;
+    fail(one, one.repeated ? timeout : why);
+    return true;
+  });
+  if (!from.deferred.empty())
+    review_deferred_later();
+}
+
+void store_client::probe(std::size_t node) {
+  constexpr std::chrono::milliseconds patience{5000};
+  auto& to = lanes_[node];
+  if (to.deferred.empty() || !to.window.is_link_full() || std::exchange(to.is_probed, true))
+    return;
+  to.window.sent(++frames_, 0, now());
+  // No attempt: its answer says nothing of how long others take, or whether the node serves.
+  runtime::request(this, transport_, attempts_.address_of(node),
+                   frame(store::frame_kind::batch_request, std::vector<store::operation_view>{}), patience)
+      .then(
+          [this, node, number = frames_](const runtime::wire_message&) {
+            lanes_[node].is_probed = false;
+            lanes_[node].window.answered(number, now());
+            wake_flush();
+          },
+          [this, node](const caf::error&) { lanes_[node].is_probed = false; });
+}
+
+} // namespace glocal::actors
