@@ -10,5 +10,5 @@ glocal_test(actors_edge_test
   SOURCES chain_chooser_test.cpp chain_paths_test.cpp edge_view_test.cpp eid_view_test.cpp flow_memory_test.cpp instance_health_test.cpp link_targets_test.cpp path_accounts_test.cpp path_steering_test.cpp path_stock_test.cpp path_tags_test.cpp relocation_test.cpp scaler_test.cpp talkers_test.cpp trace_book_test.cpp service_rules_test.cpp
   LINKS glocal_actors_edge)
 glocal_test(edge_actors_test
-  SOURCES driver_calls_test.cpp edge_actors_test.cpp edge_eids_test.cpp edge_restart_test.cpp edge_rows_test.cpp edge_life_test.cpp edge_links_test.cpp edge_policy_test.cpp edge_rewriting_test.cpp edge_trace_test.cpp edge_xtr_test.cpp rule_compiler_test.cpp vnf_monitor_test.cpp edge_races_test.cpp
+  SOURCES driver_calls_test.cpp edge_actors_test.cpp edge_eids_test.cpp edge_restart_test.cpp edge_rows_test.cpp edge_life_test.cpp edge_links_test.cpp edge_policy_test.cpp edge_rewriting_test.cpp edge_trace_test.cpp edge_xtr_test.cpp rule_compiler_test.cpp vnf_monitor_test.cpp edge_races_test.cpp edge_thin_link_test.cpp
   LINKS glocal_actors_edge glocal_actors_mano)

@@ -40,25 +40,6 @@ struct world_with_flow : world {
   dataplane::flow_removed end{.cookie = cookie_of_web};
 };
 
-/// While it lasts the edge sends half a Mbit/s: the rows of 4,000 flows take 15 s.
-struct thin_link {
-  explicit thin_link(world& of) : simulation{of.simulation} {
-    simulation.network().set_faults([this](const runtime::frame_event& frame) -> runtime::frame_verdict {
-      if (frame.from != "e1")
-        return {};
-      free_at = std::max(free_at, simulation.now()) + 16us * static_cast<int>(frame.bytes);
-      const auto wait = std::chrono::ceil<std::chrono::milliseconds>(free_at - simulation.now());
-      longest_wait = std::max(longest_wait, wait);
-      return {.delay = wait};
-    });
-  }
-  ~thin_link() { simulation.network().set_faults({}); }
-
-  runtime::simulation& simulation;
-  store::timestamp free_at{};
-  std::chrono::milliseconds longest_wait{};
-};
-
 } // namespace
 
 TEST_CASE("the row of a flow that has ended goes") {
@@ -247,25 +228,6 @@ TEST_CASE("an edge keeps its lease when two renewals in a row are lost") {
   CHECK(row().found == before);
 }
 
-TEST_CASE("an edge with a thin link publishes and erases many rows without crowding out its other calls") {
-  world_with_flow w;
-  constexpr std::size_t flows = 4000;
-  auto flow = w.end.forward;
-  for (flow.destination_port = 1000; flow.destination_port < 1000 + flows; ++flow.destination_port)
-    w.fast_path.events.emplace_back(dataplane::flow_listed{0, flow, w.end.path});
-  thin_link link{w};
-  w.tell(dataplane::flow_listed{0, flow, w.end.path});
-  w.pass(20s);
-  CHECK(w.published(to_string(flow)));
-  for (flow.destination_port = 1000; flow.destination_port < 1000 + flows; ++flow.destination_port)
-    w.fast_path.events.emplace_back(
-        dataplane::flow_removed{.forward = flow, .cookie = cookie_of_web, .path = w.end.path});
-  w.tell(dataplane::flow_removed{.forward = flow, .cookie = cookie_of_web, .path = w.end.path});
-  w.pass(20s);
-  CHECK_FALSE(w.published(to_string(flow)));
-  CHECK(link.longest_wait < actor_store::options{}.deadline / 2);
-}
-
 TEST_CASE("a flow that meets the row of an earlier one has its own when that was being erased") {
   world_with_flow w;
   const auto tuple = parse_five_tuple(second).value();
@@ -347,33 +309,6 @@ TEST_CASE("flows that come and go while a provisional service is cut off take no
   w.simulation.network().heal();
   w.pass(10s);
   CHECK(w.published(lasting));
-}
-
-TEST_CASE("a provisional service makes no flow wait for a store that has yet to catch up") {
-  world w;
-  w.web.affinity = model::affinity::provisional;
-  w.publish_service();
-  auto packet = w.raise(first);
-  w.simulation.network().partition({{"e1"}, {"s1"}});
-  w.raise(second);
-  w.pass(3s);
-  for (packet.tuple.source_port = 1; packet.tuple.source_port < 4000; ++packet.tuple.source_port)
-    w.fast_path.events.emplace_back(packet);
-  w.tell(packet);
-  w.simulation.network().heal();
-  thin_link link{w};
-  const auto goes_at_once = [&](const std::string& tuple) {
-    w.fast_path.orders.clear();
-    w.simulation.hold_back(w.e1_client.id());
-    w.raise(tuple);
-    const bool is_installed = !w.fast_path.all<dataplane::install_flow>().empty();
-    w.simulation.release_all();
-    return is_installed;
-  };
-  w.pass(10s);
-  CHECK(goes_at_once("tcp 10.1.0.8:1 > 203.0.113.9:80"));
-  w.pass(20s);
-  CHECK_FALSE(goes_at_once("tcp 10.1.0.8:2 > 203.0.113.9:80"));
 }
 
 TEST_CASE("a flow whose host has left is disowned when its row is this edge's no more") {

@@ -46,14 +46,17 @@ void flow_eraser::wake_later() {
 
 void flow_eraser::list(std::vector<connection_key>& out) const {
   std::ranges::transform(waiting_, std::back_inserter(out), &row::of);
+  std::ranges::transform(resting_, std::back_inserter(out), &row::of);
   for (const auto& rows : sent_)
-    std::ranges::transform(rows, std::back_inserter(out), &row::of);
+    for (const auto& [of, version] : rows)
+      if (version != 0)
+        out.push_back(of);
   for (const auto& [due, of] : later_)
     out.push_back(of);
 }
 
 void flow_eraser::flush() {
-  if (is_pausing_ || waiting_.empty())
+  if (waiting_.empty())
     return;
   const auto window = std::clamp(keeper_.new_flows(), window_.size(), most_under_way);
   while (!waiting_.empty() && under_way_ < window) {
@@ -66,7 +69,9 @@ void flow_eraser::flush() {
 
 caf::message_handler flow_eraser::handler() {
   return [this](erasures_due) {
-    is_pausing_ = is_woken_ = false;
+    is_woken_ = false;
+    waiting_.insert(waiting_.end(), resting_.begin(), resting_.end());
+    under_way_ -= std::exchange(resting_, {}).size();
     for (; !later_.empty() && later_.front().first <= self_.clock().now(); later_.pop_front())
       if (!keeper_.is_in_use(later_.front().second))
         add(later_.front().second, 0);
@@ -83,21 +88,34 @@ void flow_eraser::send(std::vector<row> rows) {
     operations.push_back(store::erase_op{store::table::flows, model::keys::flow(of.tenant, of.tuple), version});
   under_way_ += rows.size();
   const auto sent = sent_.insert(sent_.end(), std::move(rows));
-  store_.execute(std::move(operations), [this, sent, begun = self_.clock().now()](const store::batch_reply& results) {
-    const auto done = std::move(*sent);
-    sent_.erase(sent);
-    under_way_ -= done.size();
-    if (!results) {
-      window_.failed(done.size());
-      waiting_.insert(waiting_.end(), done.begin(), done.end());
-      is_pausing_ = true;
-      return wake_later();
-    }
-    window_.answered(done.size(), self_.clock().now() - begun, !waiting_.empty());
-    for (std::size_t i = 0; i < done.size(); ++i)
-      settle(done[i], (*results)[i]);
-    flush();
-  });
+  // One slot that refuses must not have the rows of all others asked for again.
+  auto on_part = [this, sent, begun = self_.clock().now(), left = sent->size()](
+                     std::span<const std::uint32_t> places, const store::batch_reply& results) mutable {
+    std::vector<row> done;
+    done.reserve(places.size());
+    for (const auto place : places)
+      done.push_back(std::exchange((*sent)[place], {}));
+    if (places.empty())
+      std::ranges::copy_if(*sent, std::back_inserter(done), [](const row& each) { return each.version != 0; });
+    if (left -= done.size(); left == 0)
+      sent_.erase(sent);
+    on_answer(done, results, self_.clock().now() - begun);
+  };
+  store_.execute_in_parts(std::move(operations), on_part);
+}
+
+void flow_eraser::on_answer(const std::vector<row>& done, const store::batch_reply& results,
+                            std::chrono::nanoseconds took) {
+  if (!results) {
+    window_.failed(done.size());
+    resting_.insert(resting_.end(), done.begin(), done.end());
+    return wake_later();
+  }
+  under_way_ -= done.size();
+  window_.answered(done.size(), took, !waiting_.empty());
+  for (std::size_t i = 0; i < done.size(); ++i)
+    settle(done[i], (*results)[i]);
+  flush();
 }
 
 void flow_eraser::settle(const row& asked, const store::op_result& result) {

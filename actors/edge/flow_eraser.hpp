@@ -45,10 +45,12 @@ public:
 private:
   struct row {
     connection_key of;
+    /// 0 once it is answered.
     store::revision version = 0;
   };
   void wake_later();
   void send(std::vector<row> rows);
+  void on_answer(const std::vector<row>& done, const store::batch_reply& results, std::chrono::nanoseconds took);
   void settle(const row& asked, const store::op_result& result);
 
   caf::event_based_actor& self_;
@@ -59,9 +61,11 @@ private:
   std::list<std::vector<row>> sent_;
   /// From when on.
   std::deque<std::pair<std::chrono::steady_clock::time_point, connection_key>> later_;
+  /// Those that have failed rest for a while, and keep their room in the window.
+  std::vector<row> resting_;
   std::size_t under_way_ = 0;
   background_window window_;
-  bool is_pausing_ = false, is_woken_ = false;
+  bool is_woken_ = false;
 };
 
 } // namespace glocal::actors

@@ -379,6 +379,8 @@ void service_module::answer_published(std::vector<proposed_flow>& flows, std::sp
   publish_latency_.record(static_cast<std::uint64_t>(took.count()));
   if (!results)
     note_error("publishing flows: " + std::string{store::name(results.error())});
+  // Of a call that has failed as a whole, some may have been written.
+  const bool is_shed = !places.empty() && !results && results.error() == store::store_error::overloaded;
   std::vector<std::uint32_t> left;
   if (places.empty()) {
     for (std::uint32_t i = 0; i < flows.size(); ++i)
@@ -411,7 +413,7 @@ void service_module::answer_published(std::vector<proposed_flow>& flows, std::sp
            {{"result", std::string{results ? "no lease" : store::name(results.error())}},
             {"round_trip_us", static_cast<double>(took.count()) / 1e3}});
     go_on_without_store(flow, answers);
-    if (flows_.find(connection_of(flow.packet), flow.hash) == nullptr) // refused, and it may have been written
+    if (!is_shed && flows_.find(connection_of(flow.packet), flow.hash) == nullptr) // refused, and maybe written
       eraser_.add_unanswered(connection_of(flow.packet));
   }
   answer(std::move(answers));
