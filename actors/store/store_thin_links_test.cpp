@@ -47,7 +47,7 @@ struct thin_cluster : store_cluster {
     double owed = 0;
     for (auto passed = 0ms; passed < time; passed += 10ms) {
       for (owed += load * capacity / 100; owed >= rows_a_call; owed -= rows_a_call)
-        user->execute(next_call(), [this](const auto& done) { written += done ? rows_a_call : 0; });
+        user->execute(next_call(), [this](const auto& done) { (done ? written : failed) += rows_a_call; });
       sim.advance(10ms);
     }
     return written / capacity / static_cast<double>(time.count());
@@ -81,7 +81,7 @@ struct thin_cluster : store_cluster {
   links thin = links::between_nodes;
   bool reads = false;
   int rows = 0, rows_a_call = 1;
-  double written = 0, client_bytes = 0;
+  double written = 0, failed = 0, client_bytes = 0;
 };
 
 } // namespace
@@ -129,13 +129,26 @@ TEST_CASE_METHOD(thin_cluster, "a client with thin links sheds whole calls rathe
   CHECK(offer(3, 8s) > 0.5);
 }
 
-TEST_CASE_METHOD(thin_cluster, "what waits for the thin links to a node that falls silent follows its slots") {
-  thin = links::of_client;
+TEST_CASE_METHOD(thin_cluster, "what waits for the window of a node that falls silent follows its slots") {
+  sim.network().set_faults({});
   offer(0.5, 1s);
-  sim.network().partition({{"s2"}, {"e1", "s1", "s3"}});
+  sim.hold_back(hosts.at("s2").node.id()); // its connections stay
+  hold_back("s2", "store shard");
   hold_back("s2", "store register");
   CHECK(offer(0.5, 4s) > 0.49);
-  CHECK(state("store client", "failures") == "0");
+  CHECK(failed == 0);
+  sim.release_all();
+}
+
+TEST_CASE_METHOD(thin_cluster, "a client does not take slow disks for thin links") {
+  thin = links::of_client;
+  for (const auto& [name, host] : hosts)
+    hold_back(name, "store log");
+  for (int i = 0; i < 15; ++i)
+    user->execute(next_call(), [](const auto&) {});
+  for (auto passed = 0ms; passed < 200ms; passed += 10ms)
+    sim.advance(10ms);
+  CHECK(client_bytes > 15 * row_bytes);
   sim.release_all();
 }
 
