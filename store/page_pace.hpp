@@ -21,6 +21,7 @@ public:
 
   /// That a few rows did not come is not for their number.
   void timed_out(std::size_t asked) noexcept {
+    quickest_ = timestamp::duration::max(); // the next node that is asked may be further away
     if (asked > least_rows)
       rows_ = std::clamp(asked / 4, least_rows, rows_);
   }

@@ -11,6 +11,7 @@ TEST_CASE("pages shrink when they time out, and grow again as far as the link le
       pace.answered(pace.rows(), 500ms + a_row * static_cast<int>(pace.rows()));
     return pace.rows();
   };
+  pace.answered(1, 1ms);
   pace.timed_out(1);
   CHECK(pace.rows() == 1000);
   pace.timed_out(1000);

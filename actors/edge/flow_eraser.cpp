@@ -47,8 +47,8 @@ void flow_eraser::wake_later() {
 void flow_eraser::list(std::vector<connection_key>& out) const {
   std::ranges::transform(waiting_, std::back_inserter(out), &row::of);
   std::ranges::transform(resting_, std::back_inserter(out), &row::of);
-  for (const auto& rows : sent_)
-    for (const auto& [of, version] : rows)
+  for (const auto& each : sent_)
+    for (const auto& [of, version] : each.rows)
       if (version != 0)
         out.push_back(of);
   for (const auto& [due, of] : later_)
@@ -87,35 +87,37 @@ void flow_eraser::send(std::vector<row> rows) {
   for (const auto& [of, version] : rows)
     operations.push_back(store::erase_op{store::table::flows, model::keys::flow(of.tenant, of.tuple), version});
   under_way_ += rows.size();
-  const auto sent = sent_.insert(sent_.end(), std::move(rows));
+  const auto sent = sent_.insert(sent_.end(), call{std::move(rows), self_.clock().now()});
   // One slot that refuses must not have the rows of all others asked for again.
-  auto on_part = [this, sent, begun = self_.clock().now(), left = sent->size()](
-                     std::span<const std::uint32_t> places, const store::batch_reply& results) mutable {
-    std::vector<row> done;
-    done.reserve(places.size());
-    for (const auto place : places)
-      done.push_back(std::exchange((*sent)[place], {}));
-    if (places.empty())
-      std::ranges::copy_if(*sent, std::back_inserter(done), [](const row& each) { return each.version != 0; });
-    if (left -= done.size(); left == 0)
+  store_.execute_in_parts(std::move(operations), [this, sent](auto places, const store::batch_reply& results) {
+    on_answer(*sent, places, results);
+    if (sent->open == 0)
       sent_.erase(sent);
-    on_answer(done, results, self_.clock().now() - begun);
-  };
-  store_.execute_in_parts(std::move(operations), on_part);
+    flush();
+  });
 }
 
-void flow_eraser::on_answer(const std::vector<row>& done, const store::batch_reply& results,
-                            std::chrono::nanoseconds took) {
-  if (!results) {
+void flow_eraser::on_answer(call& of, std::span<const std::uint32_t> places, const store::batch_reply& results) {
+  std::vector<row> done;
+  done.reserve(places.size());
+  for (const auto place : places)
+    done.push_back(std::exchange(of.rows[place], {}));
+  if (places.empty())
+    std::ranges::copy_if(of.rows, std::back_inserter(done), [](const row& each) { return each.version != 0; });
+  if (results) {
+    of.answered += done.size();
+    of.took = self_.clock().now() - of.begun;
+    under_way_ -= done.size();
+    for (std::size_t i = 0; i < done.size(); ++i)
+      settle(done[i], (*results)[i]);
+  } else {
     window_.failed(done.size());
     resting_.insert(resting_.end(), done.begin(), done.end());
-    return wake_later();
+    wake_later();
   }
-  under_way_ -= done.size();
-  window_.answered(done.size(), took, !waiting_.empty());
-  for (std::size_t i = 0; i < done.size(); ++i)
-    settle(done[i], (*results)[i]);
-  flush();
+  // By its slowest part: beside a near node's answers, a far one's would always seem late.
+  if (of.open -= done.size(); of.open == 0 && of.answered > 0)
+    window_.answered(of.answered, of.took, !waiting_.empty());
 }
 
 void flow_eraser::settle(const row& asked, const store::op_result& result) {

@@ -48,9 +48,16 @@ private:
     /// 0 once it is answered.
     store::revision version = 0;
   };
+  struct call {
+    std::vector<row> rows;
+    store::timestamp begun;
+    std::size_t open = rows.size(), answered = 0;
+    std::chrono::nanoseconds took{};
+  };
   void wake_later();
   void send(std::vector<row> rows);
-  void on_answer(const std::vector<row>& done, const store::batch_reply& results, std::chrono::nanoseconds took);
+  /// @param places as of actor_store::execute_in_parts().
+  void on_answer(call& of, std::span<const std::uint32_t> places, const store::batch_reply& results);
   void settle(const row& asked, const store::op_result& result);
 
   caf::event_based_actor& self_;
@@ -58,7 +65,7 @@ private:
   const std::string edge_;
   const keeper keeper_;
   std::deque<row> waiting_;
-  std::list<std::vector<row>> sent_;
+  std::list<call> sent_;
   /// From when on.
   std::deque<std::pair<std::chrono::steady_clock::time_point, connection_key>> later_;
   /// Those that have failed rest for a while, and keep their room in the window.

@@ -136,6 +136,25 @@ TEST_CASE_METHOD(large_cluster, "a watch gets what it has missed over a thin lin
   CHECK(longest_wait < store_client_settings{}.attempt_timeout);
 }
 
+TEST_CASE_METHOD(large_cluster, "a far watch that has missed a little of many large slots is soon up to date") {
+  for (store::slot_id slot = 0; slot < 32; ++slot)
+    fill(table::user, keys_of(slot, table::user, 1100), "");
+  contract_copy copy;
+  watch(copy, table::user);
+  sim.advance(2s);
+  sim.network().partition({{"e1"}, {"s1", "s2", "s3"}});
+  for (store::slot_id slot = 0; slot < 32; ++slot)
+    fill(table::user, keys_of(slot, table::user, 1), std::string(3000, 'v'));
+  sim.advance(2s);
+  delay_to_watcher(300ms);
+  sim.network().heal();
+  const auto before = copy.count(kind::put);
+  for (int i = 0; i < 100 && copy.count(kind::put) == before; ++i)
+    sim.advance(100ms);
+  sim.advance(3 * 300ms); // the window doubles
+  CHECK(copy.count(kind::put) == before + 32);
+}
+
 TEST_CASE_METHOD(large_cluster, "a scan whose page was too large for a thin link goes on with smaller ones") {
   fill(table::user, keys_of(0, table::user, 3000), std::string(600, 'v'));
   thin_link_to_watcher();

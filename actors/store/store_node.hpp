@@ -134,8 +134,10 @@ private:
     /// The others are asked together, when it is its turn; and so many of them have not answered yet.
     std::vector<store_messages::slot_event> small{};
     std::size_t unanswered = 0;
-    /// So much of snapshots may still leave outside its client's window: a small table waits for nothing.
+    /// So much of its beginning may still leave outside its client's window: a small table waits for nothing.
     std::size_t unpaced_bytes = 4096;
+    /// Answers to come for frames that were not paced. Taken for a later one's, they would make the link seem short.
+    std::size_t unawaited = 0;
     /// Of the frame that the client has yet to take, and when that left. The next one waits for it.
     std::size_t untaken_bytes = 0;
     store::timestamp sent{};
@@ -150,7 +152,7 @@ private:
     std::optional<store::timestamp> full_since;
     /// Streams that have something for it, in the order of their turns.
     store::few_queue<store::subscription_id> ready;
-    /// Bytes of snapshots that may be on their way to it, those that are, and the streams that wait for room.
+    /// Paced bytes that may be on their way to it, those that are, and the streams that wait for room.
     background_window window{least_window_bytes, 8 * watch_queue::frame_bytes};
     std::size_t untaken_bytes = 0;
     std::vector<store::subscription_id> crowded_out;

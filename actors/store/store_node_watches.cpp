@@ -31,7 +31,7 @@ constexpr std::size_t most_beginning_bytes = std::size_t{128} << 20;
 constexpr std::size_t most_unanswered = 128;
 /// A stream whose next frame the disk has not given by then is better off at another node.
 constexpr std::chrono::seconds reader_patience{3};
-/// A frame of a snapshot is waited for so long: the answer may have been lost.
+/// A paced frame is waited for so long: the answer may have been lost.
 constexpr std::chrono::seconds taking_patience{2};
 constexpr std::chrono::seconds stream_tick_period{1};
 
@@ -100,7 +100,8 @@ void store_node::ask_next_slot() {
   std::size_t queued = 0;
   for (const auto id : beginning_) {
     auto& each = streams_.at(id);
-    if (held_.contains(id) || each.untaken_bytes > 0)
+    // What was missed is mostly little: it must not take a round trip for each slot.
+    if (held_.contains(id) || (each.untaken_bytes > 0 && each.waiting.bytes() > watch_queue::frame_bytes))
       continue;
     if (queued += each.waiting.bytes(); queued > most_beginning_bytes)
       return;
@@ -183,6 +184,7 @@ void store_node::send_records(const std::string& client, watcher& to) {
                                         store::encode(each.subscription, ++each.sequence, next.records));
     to.sent_bytes += runtime::flow_cost(events.view().size());
     runtime::cast(this, transport_, {client, std::string{store_client_name}}, std::move(events));
+    each.unawaited += !pace && next.ends_amid_beginning ? 1 : 0;
     if (pace && next.ends_amid_beginning) {
       to.untaken_bytes += each.untaken_bytes = next.bytes;
       each.sent = now();
@@ -251,6 +253,10 @@ std::chrono::seconds store_node::reader_stall() const noexcept {
 
 void store_node::on_taken(store::subscription_id id) {
   auto& each = streams_.at(id);
+  if (each.unawaited > 0) {
+    --each.unawaited;
+    return;
+  }
   if (each.untaken_bytes == 0)
     return;
   auto& to = watchers_.at(each.client);
@@ -326,6 +332,7 @@ void store_node::on_tick() {
   for (auto& [id, each] : streams_)
     if (each.untaken_bytes > 0 && now() - each.sent >= taking_patience) {
       watchers_.at(each.client).window.failed(each.untaken_bytes);
+      each.unawaited = 0;
       make_room(id, each);
     }
   // What is on its way goes first, so that a mark never names a frame that comes after it.
