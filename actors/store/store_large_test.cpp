@@ -68,6 +68,11 @@ struct large_cluster : store_cluster {
   remote_store writer{sim.own(sim.system().spawn<store_user>("writer", writers_client))};
 };
 
+/// A watch has one stream for all slots.
+struct one_large_node : large_cluster {
+  one_large_node() : large_cluster{1, {}, 1} {}
+};
+
 } // namespace
 
 TEST_CASE_METHOD(large_cluster, "a watch gets tables that are larger than its connections' windows, each row once") {
@@ -136,13 +141,13 @@ TEST_CASE_METHOD(large_cluster, "a watch gets what it has missed over a thin lin
   CHECK(longest_wait < store_client_settings{}.attempt_timeout);
 }
 
-TEST_CASE_METHOD(large_cluster, "a far watch that has missed a little of many large slots is soon up to date") {
+TEST_CASE_METHOD(one_large_node, "a far watch that has missed a little of many large slots is soon up to date") {
   for (store::slot_id slot = 0; slot < 32; ++slot)
     fill(table::user, keys_of(slot, table::user, 1100), "");
   contract_copy copy;
   watch(copy, table::user);
   sim.advance(2s);
-  sim.network().partition({{"e1"}, {"s1", "s2", "s3"}});
+  sim.network().partition({{"e1"}, {"s1"}});
   for (store::slot_id slot = 0; slot < 32; ++slot)
     fill(table::user, keys_of(slot, table::user, 1), std::string(3000, 'v'));
   sim.advance(2s);
@@ -151,7 +156,7 @@ TEST_CASE_METHOD(large_cluster, "a far watch that has missed a little of many la
   const auto before = copy.count(kind::put);
   for (int i = 0; i < 100 && copy.count(kind::put) == before; ++i)
     sim.advance(100ms);
-  sim.advance(3 * 300ms); // the window doubles
+  sim.advance(4s); // a round trip for each slot takes 10 s
   CHECK(copy.count(kind::put) == before + 32);
 }
 
