@@ -17,4 +17,15 @@ void give_way_on_waking() noexcept {
   (void)pthread_setschedparam(pthread_self(), SCHED_BATCH, &no_priority);
 }
 
+void widen_stacks(std::size_t bytes) noexcept {
+  pthread_attr_t defaults;
+  if (pthread_getattr_default_np(&defaults) != 0)
+    return;
+  std::size_t present = 0;
+  if (pthread_attr_getstacksize(&defaults, &present) == 0 && present < bytes &&
+      pthread_attr_setstacksize(&defaults, bytes) == 0)
+    (void)pthread_setattr_default_np(&defaults);
+  (void)pthread_attr_destroy(&defaults);
+}
+
 } // namespace glocal

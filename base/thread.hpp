@@ -1,6 +1,7 @@
 #pragma once
-// What the kernel is told about the calling thread. Where it refuses, the thread goes on as it was.
+// What the kernel is told about threads. Where it refuses, they go on as they were.
 
+#include <cstddef>
 #include <string_view>
 
 namespace glocal {
@@ -12,5 +13,9 @@ void name_thread(std::string_view name);
 /// It keeps its share of the time, so unlike a low priority this does not starve it. Needs no privilege; threads that
 /// it starts inherit it.
 void give_way_on_waking() noexcept;
+
+/// Threads that the process starts from now on have a stack of so much at least. By themselves they have what
+/// `ulimit -s` says, and 2 MiB where that is `unlimited`. Only what is used of it takes memory.
+void widen_stacks(std::size_t bytes) noexcept;
 
 } // namespace glocal

@@ -1,6 +1,7 @@
 #include "node/daemon/bounded_server.hpp"
 
 #include "base/socket_address.hpp"
+#include "base/thread.hpp"
 
 #include <array>
 #include <cerrno>
@@ -21,6 +22,10 @@ namespace glocal::node {
 namespace {
 
 using clock = std::chrono::steady_clock;
+
+/// The library matches a Range header with std::regex before anybody can look at it. That recurses for each character,
+/// of up to 8,192.
+constexpr std::size_t stack_bytes = std::size_t{8} << 20;
 
 /// Set while the accepting thread itself has to turn a connection away.
 thread_local bool too_many = false;
@@ -242,11 +247,13 @@ std::optional<std::size_t> length_of(const std::string& header) {
   return out;
 }
 
-/// The library would copy an answer for each of thousands of ranges, inflate a body to any size, and compress at
-/// Brotli's slowest.
+/// The library would copy an answer for each of thousands of ranges, inflate a body to any size, match the headers of a
+/// form's parts by recursion, and compress at Brotli's slowest.
 void ignore_unbounded_wishes(httplib::Request& request) {
   request.ranges.clear();
   request.headers.erase("Content-Encoding");
+  if (request.is_multipart_form_data())
+    request.headers.erase("Content-Type");
   const bool takes_gzip = request.get_header_value("Accept-Encoding").find("gzip") != std::string::npos;
   request.headers.erase("Accept-Encoding");
   if (takes_gzip)
@@ -256,6 +263,7 @@ void ignore_unbounded_wishes(httplib::Request& request) {
 } // namespace
 
 bounded_server::bounded_server(const limits& bounds, event_streams* streams) : limits_{bounds}, streams_{streams} {
+  widen_stacks(stack_bytes);
   set_payload_max_length(limits_.max_body_bytes);
   new_task_queue = [this] { return new bounded_queue{limits_.threads, limits_.max_connections}; };
   // What its answers say of the connection.

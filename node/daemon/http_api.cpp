@@ -3,6 +3,7 @@
 #include "base/log.hpp"
 #include "node/daemon/api_access.hpp"
 #include "node/daemon/bounded_server.hpp"
+#include "node/daemon/request_body.hpp"
 
 #include <httplib.h>
 #include <nlohmann/json.hpp>
@@ -156,10 +157,7 @@ void add_routes(httplib::Server& http, const api_handlers& handlers, event_strea
       answer(response, json_type, [&] {
         if (request.body.size() > http_api::max_post_bytes)
           throw api_refusal{413, "the body is larger than " + std::to_string(http_api::max_post_bytes) + " bytes"};
-        const auto body = nlohmann::json::parse(request.body, nullptr, false);
-        if (!body.is_object())
-          throw api_refusal{400, "the body is no JSON object"};
-        return dumped(act(body));
+        return dumped(act(read_body<nlohmann::json>(request.body)));
       });
     });
   for (const auto& [path, make] : handlers.text)

@@ -2,6 +2,7 @@
 
 #include "node/daemon/api_access.hpp"
 #include "node/daemon/bounded_server.hpp"
+#include "node/daemon/request_body.hpp"
 #include "node/launcher/node_client.hpp"
 #include "node/process.hpp"
 
@@ -319,6 +320,13 @@ TEST_CASE("the end waits for no client") {
   server.reset();
   (void)idle.rest();
   (void)slow.rest();
+}
+
+TEST_CASE("a body that is nested too deeply is refused") {
+  const auto deep = R"({"a":)" + std::string(400'000, '[') + std::string(400'000, ']') + R"(,"b":0})";
+  CHECK_THROWS_AS(read_body(deep), api_refusal);
+  const auto brackets = R"(\")" + std::string(100, '[');
+  CHECK(read_body(R"({"a":")" + brackets + R"("})").contains("a"));
 }
 
 TEST_CASE("a port that is taken is said so") {

@@ -132,6 +132,12 @@ class LoneNode(unittest.TestCase):
             subprocess.run(self.check, check=True, timeout=60)
             self.upgrade(node, until=["upgrading", "is up"])
 
+    def test_a_long_header_overflows_no_stack(self):
+        with self.running(["prlimit", f"--stack={2 << 20}", *self.command]) as node:
+            self.ask("scan?table=user")
+            self.ask("scan?table=user", "--header", f"Range: bytes={'0' * 8100}-")
+            self.assertIsNone(node.poll())
+
     def test_a_check_makes_nothing(self):
         subprocess.run(self.check, check=True, timeout=60)
         self.assertEqual([path.name for path in self.file.parents[2].iterdir()], ["etc"])
