@@ -19,6 +19,7 @@
 #include <map>
 #include <mutex>
 #include <set>
+#include <span>
 #include <thread>
 
 namespace glocal::cli {
@@ -40,6 +41,8 @@ constexpr std::size_t batch_rows = 500, batch_bytes = std::size_t{256} << 10;
 constexpr std::size_t slots_at_once = 4;
 constexpr auto batch_path = "/api/v1/store/batch";
 constexpr double batch_patience_s = 15;
+/// Of that, for one node: it answers within 5 s, or stands still.
+constexpr auto node_patience = 7s;
 /// For each of those slots: together half the connections that a node takes.
 constexpr std::size_t leases_at_once = 8;
 
@@ -233,8 +236,7 @@ public:
       // One that can't be a row is asked for, to be refused before anything is written.
       const auto absent =
           std::erase_if(rows, [&](const auto& row) { return !in_use.contains(row.table) && can_be_named(row); });
-      const auto reply =
-          rows.empty() ? store_nodes::reply{200, json::object(), {}} : by.call(batch_path, body_of(rows, false), true);
+      const auto reply = call(by, rows, false);
       const std::lock_guard lock{mutex_};
       out.absent += absent;
       return each_result(reply, rows, [&](const node::backup_row& row, const json& result) {
@@ -302,7 +304,7 @@ private:
   /// @param has_no_lease of a row whose lease is missing and has not run out; called with mutex_ held.
   int write(store_nodes& by, const row_list& rows, outcome& out,
             const std::function<int(const node::backup_row&)>& has_no_lease) {
-    const auto reply = by.call(batch_path, body_of(rows, true), true);
+    const auto reply = call(by, rows, true);
     const std::lock_guard lock{mutex_};
     return each_result(reply, rows, [&](const node::backup_row& row, const json& result) -> int {
       const auto& code = at(result, {"code"});
@@ -341,8 +343,38 @@ private:
     return code_;
   }
 
+  /// As one batch, or as smaller ones where that does not get through: a node waits 5 s for a request, in which a thin
+  /// link carries less.
+  [[nodiscard]] store_nodes::reply call(store_nodes& by, std::span<const node::backup_row> rows, bool writes) {
+    auto results = json::array();
+    while (!rows.empty()) {
+      const auto part = rows.first(std::min<std::size_t>(rows.size(), most_rows_));
+      auto reply = by.call(batch_path, body_of(part, writes), true);
+      // A node that refuses a request before it is whole may hang up before that is heard.
+      const bool may_be_too_large = reply.status == 408 || reply.status == 413 || (reply.status == 0 && reply.unknown);
+      if (may_be_too_large && part.size() > 1 && !was_interrupted()) {
+        shrink_batches((part.size() + 3) / 4);
+        continue;
+      }
+      if (reply.status != 200)
+        return reply;
+      if (auto& said = reply.body["results"]; said.is_array())
+        std::ranges::move(said, std::back_inserter(results));
+      rows = rows.subspan(part.size());
+    }
+    return {200, {{"results", std::move(results)}}, {}};
+  }
+
+  void shrink_batches(std::size_t to) {
+    const std::lock_guard lock{mutex_};
+    if (to >= most_rows_)
+      return;
+    most_rows_ = to;
+    std::cerr << "glocal: a batch did not get through; going on with " << to << " rows at a time\n";
+  }
+
   /// Nobody else writes these rows, so it does no harm when one is written twice.
-  [[nodiscard]] std::string body_of(const row_list& rows, bool writes) const {
+  [[nodiscard]] std::string body_of(std::span<const node::backup_row> rows, bool writes) const {
     std::string out = R"({"encoding":"base64","timeout_ms":5000,"repeat":true,"brief":true,"operations":[)";
     for (const auto& row : rows) {
       if (&row != &rows.front())
@@ -464,6 +496,8 @@ private:
   /// Of the slots so far.
   std::map<std::string, known_lease> leases_;
   int code_ = done;
+  /// Changed with mutex_ held.
+  std::atomic<std::size_t> most_rows_ = batch_rows;
 };
 
 } // namespace
@@ -481,6 +515,7 @@ int store_restore(const restore_options& options) {
   auto nodes = store_nodes::find(how, code);
   if (!nodes)
     return code;
+  nodes->limit_attempts(node_patience);
   watch_signals();
   const auto& manifest = from->manifest();
   if (manifest.cluster != nodes->state().cluster && !options.any_cluster) {

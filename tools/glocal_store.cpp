@@ -131,7 +131,9 @@ store_nodes::reply store_nodes::call(const std::string& target, const std::optio
   const auto end = clock::now() + milliseconds_of(timeout_s_);
   reply out;
   for (std::size_t tries = 1;; ++tries) {
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(end - clock::now());
+    auto left = std::chrono::ceil<std::chrono::milliseconds>(end - clock::now());
+    if (is_safe && nodes_.size() > 1)
+      left = std::min(left, attempt_);
     const auto said = node::call_node(address(), target, body, std::max<std::chrono::milliseconds>(left, 50ms));
     out = {};
     if (said) {

@@ -100,6 +100,9 @@ public:
   /// when `is_safe`. Returns when `timeout_s` have passed, or a signal came.
   [[nodiscard]] reply call(const std::string& target, const std::optional<std::string>& body, bool is_safe);
 
+  /// From now on a call that `is_safe` waits only so long for a node, if there is another one.
+  void limit_attempts(std::chrono::milliseconds to) { attempt_ = to; }
+
   [[nodiscard]] node::node_address address() const;
   /// The present node failed: another one is next.
   void next() { at_ = (at_ + 1) % nodes_.size(); }
@@ -114,6 +117,7 @@ private:
   node::cluster_state state_;
   std::vector<std::string> nodes_;
   double timeout_s_;
+  std::chrono::milliseconds attempt_ = std::chrono::milliseconds::max();
   std::size_t at_ = 0;
 };
 

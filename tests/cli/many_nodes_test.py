@@ -2,6 +2,7 @@
 """Commands with a provider's number of nodes, some of which are slow. One server stands in for them all, each at an address of its own.
 Environment: GLOCAL, the program."""
 
+import base64
 import collections
 import http.server
 import ipaddress
@@ -206,6 +207,37 @@ class ManyNodes(unittest.TestCase):
         found = self.glocal(lambda asked: usual(asked, steps.get(asked.turn, []) if asked.node == FIRST else []),
                             "trace", "--live", "any", "--count", "1", "--for", "200", "-o", "json")
         self.assertEqual(json.loads(found)["packets"][0]["outcome"]["result"], "dropped")
+
+    def restore(self, rows, refusal):
+        """Of four slots with `rows` each, to an empty store that answers with the status that `refusal` gives, if any."""
+        backup, written = pathlib.Path(tempfile.mkdtemp(dir=self.directory)), set()
+        slots = [{"slot": n, "file": f"slot-{n:04}.jsonl", "revision": 1, "entries": rows, "leases": 0, "bytes": 0} for n in range(4)]
+        for slot in slots:
+            keys = (base64.b64encode(f"{slot['slot']}/{n}".encode()).decode() for n in range(rows))
+            lines = [{}, *({"table": "user", "key_base64": key, "value_base64": "AAAA"} for key in keys)]
+            (backup / slot["file"]).write_text("".join(json.dumps(line) + "\n" for line in lines))
+        (backup / "manifest.json").write_text(json.dumps({"format": 1, "cluster": "many", "slot_count": 4, "slots": slots}))
+        (backup / "SHA256SUMS").write_bytes(subprocess.check_output(["sha256sum", *os.listdir(backup)], cwd=backup))
+
+        def status(asked):
+            if asked.page == "store/batch" and (refused := refusal(asked)):
+                return refused
+            written.update(each["key_base64"] for each in asked.body.get("operations", []))
+            return 200
+
+        self.nodes.status = status
+        said = self.glocal(lambda asked: {"results": [{"code": "ok"} for _ in asked.body.get("operations", [])]}, "store", "restore", backup)
+        self.assertEqual((len(written), int(said.split()[0])), (4 * rows, 4 * rows))
+
+    def test_a_restore_goes_on_with_smaller_batches(self):
+        for status in (408, 413):
+            self.restore(600, lambda asked: len(asked.body["operations"]) > 20 and status)
+
+    def test_a_restore_passes_a_node_that_stands_still(self):
+        first, over = {}, threading.Event()
+        self.addCleanup(over.set)
+        self.nodes.handle_error = lambda *_: None  # nobody listens when it goes on
+        self.restore(1, lambda asked: first.setdefault("node", asked.node) == asked.node and over.wait() and 503)
 
 
 if __name__ == "__main__":
