@@ -244,9 +244,9 @@ void shard_actor::greet_neighbours(store::timestamp now) {
 void shard_actor::tick(store::timestamp now) {
   now_ = now;
   greet_neighbours(now);
-  admit_deferred();
-  if (is_wave_overdue())
+  if (is_wave_overdue()) // first: from now on nothing is parked behind them
     unpark();
+  admit_deferred();
   memory_bytes_ = 0;
   has_cold_rows_ = false;
   std::vector<store::slot_id> over;

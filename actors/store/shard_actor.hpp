@@ -176,7 +176,8 @@ private:
   void shed(const held_slot& slot, store::request_id request);
 
   // shard_actor_cold_rows.cpp
-  [[nodiscard]] bool may_park() const noexcept { return has_cold_rows_ || !parked_.empty(); }
+  [[nodiscard]] bool may_park() const noexcept { return has_cold_rows_ || has_parked(); }
+  [[nodiscard]] bool has_parked() const noexcept { return !parked_entries_.all.empty() || !parked_calls_.all.empty(); }
   void take_or_park(store::slot_id id, store::replica_event&& event);
   void read_ahead(store::slot_id id, store::scan_event&& scan);
   void read_ahead(store::slot_id id, store::read_ahead_action& action);
@@ -219,9 +220,13 @@ private:
     /// Of its operations, those whose rows no wave has seen to yet.
     std::vector<store::operation_view> unasked;
   };
-  /// As they came; and how many each slot has among them.
-  std::deque<parked_event> parked_;
-  std::map<store::slot_id, std::size_t> parked_slots_;
+  struct parked_events {
+    /// As they came; and how many each slot has among them.
+    std::deque<parked_event> all;
+    std::map<store::slot_id, std::size_t> slots;
+  };
+  /// Of primaries, and of clients.
+  parked_events parked_entries_, parked_calls_;
   std::map<std::size_t, caf::actor> readers_;
   std::set<store::slot_id> awaiting_links_;
   std::size_t busy_readers_ = 0;

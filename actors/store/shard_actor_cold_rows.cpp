@@ -3,6 +3,8 @@
 // stays. It decides when a replica takes them, never what it finds: a row that is cold all the same, the replica reads
 // itself.
 //
+// Entries do not wait behind clients' calls: a backup that answers late is dropped.
+//
 // Scans, the parts of snapshots and the links of leases have readers of their own, and nothing waits behind them.
 //
 // What RocksDB or the kernel has cached the shard takes at once: through the readers a put of such a row took a node
@@ -20,6 +22,8 @@ namespace {
 /// client's attempt.
 constexpr std::size_t most_readers = 16;
 constexpr std::size_t lookups_of_a_wave = 8 * most_readers;
+/// While calls wait, too.
+constexpr std::size_t lookups_for_entries = lookups_of_a_wave * 3 / 4;
 /// Those that follow the others by their numbers. A node sends two snapshots at a time.
 constexpr std::size_t range_readers = 4;
 /// Then the shard reads by itself. If the disk hangs, it falls silent by that, and others take its slots over.
@@ -57,13 +61,14 @@ void shard_actor::take_or_park(store::slot_id id, store::replica_event&& event) 
   const bool revokes = std::holds_alternative<store::revoke_lease_event>(event); // behind the rows that it is to take
   if (!may_park() || !(may_wait(event) || revokes) || is_wave_overdue())
     return take_or_refuse(id, std::move(event));
+  auto& queue = std::holds_alternative<store::replica_message>(event) ? parked_entries_ : parked_calls_;
   parked_event parked{id, std::move(event), {}};
   if (is_readable(id) && !revokes)
     parked.unasked = fetch_cached(parked.event, at(id).replica);
-  if (parked.unasked.empty() && !parked_slots_.contains(id))
+  if (parked.unasked.empty() && !queue.slots.contains(id))
     return take_or_refuse(id, std::move(parked.event));
-  ++parked_slots_[id];
-  parked_.push_back(std::move(parked));
+  ++queue.slots[id];
+  queue.all.push_back(std::move(parked));
 }
 
 void shard_actor::read_ahead(store::slot_id id, store::scan_event&& scan) {
@@ -107,15 +112,21 @@ void shard_actor::read_links(store::slot_id id) {
 }
 
 void shard_actor::begin_wave() {
-  if (parked_.empty() || busy_readers_ > 0)
+  if (!has_parked() || busy_readers_ > 0)
     return;
   std::vector<row_lookups> shares(most_readers);
   std::size_t count = 0;
-  for (auto each = parked_.begin(); each != parked_.end() && count < lookups_of_a_wave; ++each)
-    for (auto& [slot, event, unasked] = *each; !unasked.empty() && count < lookups_of_a_wave; unasked.pop_back())
-      if (const auto& op = unasked.back(); is_readable(slot) && at(slot).replica.table().may_be_cold(op.table, op.key))
-        shares[count++ % most_readers].all.push_back(
-            {slot, at(slot).replica.table().source(), op.table, std::string{op.key}});
+  const auto take_from = [&](parked_events& queue, std::size_t up_to) {
+    for (auto each = queue.all.begin(); each != queue.all.end() && count < up_to; ++each)
+      for (auto& [slot, event, unasked] = *each; !unasked.empty() && count < up_to; unasked.pop_back())
+        if (const auto& op = unasked.back();
+            is_readable(slot) && at(slot).replica.table().may_be_cold(op.table, op.key))
+          shares[count++ % most_readers].all.push_back(
+              {slot, at(slot).replica.table().source(), op.table, std::string{op.key}});
+  };
+  take_from(parked_entries_, lookups_for_entries);
+  take_from(parked_calls_, lookups_of_a_wave);
+  take_from(parked_entries_, lookups_of_a_wave);
   if (count == 0)
     return unpark();
   wave_begun_ = now_;
@@ -147,13 +158,14 @@ bool shard_actor::is_wave_overdue() const noexcept {
 
 /// Those that have all their rows, or all while the readers are overdue. REQUIRES: else no wave is under way.
 void shard_actor::unpark() {
-  while (!parked_.empty() && (parked_.front().unasked.empty() || is_wave_overdue())) {
-    auto first = std::move(parked_.front());
-    parked_.pop_front();
-    if (--parked_slots_[first.slot] == 0)
-      parked_slots_.erase(first.slot);
-    take_or_refuse(first.slot, std::move(first.event));
-  }
+  for (auto* queue : {&parked_entries_, &parked_calls_})
+    while (!queue->all.empty() && (queue->all.front().unasked.empty() || is_wave_overdue())) {
+      auto first = std::move(queue->all.front());
+      queue->all.pop_front();
+      if (--queue->slots[first.slot] == 0)
+        queue->slots.erase(first.slot);
+      take_or_refuse(first.slot, std::move(first.event));
+    }
 }
 
 } // namespace glocal::actors

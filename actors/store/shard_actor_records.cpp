@@ -52,7 +52,7 @@ runtime::state_entries shard_actor::state_summary() const {
           {"memory_bytes", std::to_string(memory_bytes_)},
           {"deferred", std::to_string(deferred_.size())},
           {"shed", std::to_string(shed_)},
-          {"parked", std::to_string(parked_.size())},
+          {"parked", std::to_string(parked_entries_.all.size() + parked_calls_.all.size())},
           {"failure", failure_}};
 }
 

@@ -1,6 +1,7 @@
 // A state that is larger than what its nodes may keep of it in memory.
 
 #include "actors/store/engine_actor.hpp"
+#include "actors/store/frames.hpp"
 #include "actors/store/store_cluster_test.hpp"
 
 using namespace glocal;
@@ -33,6 +34,10 @@ struct small_memory : store_cluster {
     for (const auto& each : states(kind, what))
       out += std::stoull(each);
     return out;
+  }
+  /// Past a client and its window.
+  auto ask_node(const std::string& node, const store::batch& operations) {
+    return sim.ask(edge, {node, std::string{store_node_name}}, frame(store::frame_kind::batch_request, operations), 5s);
   }
   void check_all() {
     for (std::size_t i = 0; i < row_count; ++i)
@@ -228,4 +233,44 @@ TEST_CASE_METHOD(small_memory, "rows that the disk can't read take the node out,
     if (disk != "ok")
       failed = disk;
   CHECK_THAT(failed, Catch::Contains("can't be read"));
+}
+
+TEST_CASE_METHOD(small_memory, "a backup's entries do not wait behind its clients' cold reads") {
+  const auto primary = primary_of(table::user, key(0));
+  const std::string backup = primary == "s1" ? "s2" : "s1";
+  const auto views = registered();
+  std::vector<std::shared_ptr<runtime::outcome>> reads;
+  for (int i = 0; reads.size() < 3;) {
+    store::batch gets;
+    while (gets.size() < 4000)
+      if (auto name = "absent" + std::to_string(i++);
+          views.at(store::slot_of(table::user, name, ring->slot_count())).view.primary.node.text() == backup)
+        gets.push_back(store::get_op{table::user, name});
+    reads.push_back(ask_node(backup, gets));
+  }
+  const auto write = ask_node(primary, {store::put_op{table::user, key_in_slot_of(key(0), 0), "v"}});
+  while (!write->reply)
+    REQUIRE(sim.step());
+  CHECK_FALSE(reads[1]->reply);
+  sim.run();
+  CHECK(reads[2]->reply);
+}
+
+TEST_CASE_METHOD(small_memory, "a write that has waited for a link does not overtake one that waits for a reader") {
+  const auto node = primary_of(table::user, key(0)), row = key_in_slot_of(key(0), 2);
+  REQUIRE(value(table::user, key_in_slot_of(key(0), 0)).empty()); // makes the reader
+  for (const auto& record : sim.observatory().snapshot())
+    if (record.kind == "store reader")
+      sim.hold_back(record.id);
+  ask_node(node, {store::get_op{table::user, key_in_slot_of(key(0), 1)}});
+  sim.run();
+  sim.advance(950ms);                                                           // the next tick gives up on the reader
+  ask_node(node, {store::put_op{table::user, row, std::string(200'000, 'x')}}); // fills the links' windows
+  sim.run();
+  ask_node(node, {store::put_op{table::user, row, "second"}});
+  sim.run();
+  CHECK(sum("store shard", "deferred") == 1);
+  sim.advance(500ms);
+  sim.release_all();
+  CHECK(value(table::user, row).substr(0, 6) == "second");
 }
