@@ -40,6 +40,7 @@ enum class frame_kind : std::uint16_t {
   roll_call = 0x0112,
   roll_answer = 0x0113,
   slow_disk = 0x0114,
+  watch_mark = 0x0115,
 };
 
 using batch_reply = expected<std::vector<op_result>, store_error>;

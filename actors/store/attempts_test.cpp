@@ -50,7 +50,9 @@ struct slow_cluster : faulty_cluster {
         return {};
       const auto now = sim.system().clock().now();
       auto& until = busy_until[frame.to];
-      until = std::max(until, now) + service;
+      // The answer to a node's own question waits its turn, but is no work.
+      const bool is_answer = frame.kind == static_cast<std::uint16_t>(store::frame_kind::watch_mark);
+      until = std::max(until, now) + (is_answer ? 0ms : service);
       return {false, std::chrono::ceil<std::chrono::milliseconds>(until - now)};
     });
   }

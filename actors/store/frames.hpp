@@ -14,4 +14,9 @@ template <class Value>
   return runtime::make_message(static_cast<std::uint16_t>(kind), store::encode(value));
 }
 
+/// Question and answer alike: store_node_watches.cpp.
+[[nodiscard]] inline runtime::wire_message watch_mark() {
+  return runtime::make_message(static_cast<std::uint16_t>(store::frame_kind::watch_mark));
+}
+
 } // namespace glocal::actors

@@ -1,8 +1,8 @@
 #pragma once
-// How much a shard or a client may have on its way to a store node: what has arrived there within the last `target`,
-// and a little more. So it doubles with each round trip while the link has room, a queue before the link is hardly
-// longer than the target, and all who share the link get equal parts. As FAST TCP (Wei et al., IEEE/ACM ToN 14(6),
-// 2006).
+// How much a shard, a client, or the watches of a store node may have on their way to another node: what has arrived
+// there within the last `target`, and a little more. So it doubles with each round trip while the link has room, a
+// queue before the link is hardly longer than the target, and all who share the link get equal parts. As FAST TCP (Wei
+// et al., IEEE/ACM ToN 14(6), 2006).
 //
 // The connection's own window lets a thin link queue seconds, and members that answer so late are dropped
 // (docs/store.md, "Thin links between store nodes").

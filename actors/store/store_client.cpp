@@ -96,6 +96,7 @@ caf::behavior store_client::make_behavior() {
         }
         note_error("a malformed frame of kind " + std::to_string(message.kind) + " from " + from);
       },
+      [](runtime::wire_request_atom, const std::string&, const runtime::wire_message&) { return watch_mark(); },
       [this](runtime::peer_up_atom, const std::string& node) {
         if (const auto lane = index_of(node)) {
           lanes_[*lane].failed.reset();

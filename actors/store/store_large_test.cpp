@@ -1,6 +1,7 @@
 // What only shows when tables, leases or changes are more than a connection or a turn holds.
 
 #include "actors/store/store_cluster_test.hpp"
+#include "actors/store/thin_link_test.hpp"
 
 using namespace glocal;
 using namespace glocal::actors;
@@ -50,20 +51,8 @@ struct large_cluster : store_cluster {
       return {false, frame.to == "e1" ? by : 0ms};
     });
   }
-  /// 2 Mbit/s.
-  void thin_link_to_watcher() {
-    sim.network().set_faults([this](const runtime::frame_event& frame) -> runtime::frame_verdict {
-      if (frame.to != "e1")
-        return {};
-      free_at = std::max(free_at, sim.now()) + 4us * static_cast<int>(frame.bytes);
-      const auto wait = std::chrono::ceil<std::chrono::milliseconds>(free_at - sim.now());
-      longest_wait = std::max(longest_wait, wait);
-      return {.delay = wait};
-    });
-  }
+  thin_link thin_link_to_watcher() { return {sim, "e1", {.mbit_in = 2}}; }
 
-  store::timestamp free_at{};
-  std::chrono::milliseconds longest_wait{};
   caf::actor writers_client = add_client(sim.node("e2"));
   remote_store writer{sim.own(sim.system().spawn<store_user>("writer", writers_client))};
 };
@@ -111,13 +100,12 @@ TEST_CASE_METHOD(large_cluster, "watches that begin over a thin link leave room 
   for (store::slot_id slot = 0; slot < slots; ++slot)
     fill(table::user, keys_of(slot, table::user, rows), std::string(100, 'v'));
   sim.advance(500ms);
-  thin_link_to_watcher();
+  auto link = thin_link_to_watcher();
   std::array<contract_copy, 3> copies;
   for (auto& copy : copies)
     watch(copy, table::user);
   sim.advance(12s); // the rows take 9 s
-  sim.network().set_faults({});
-  CHECK(longest_wait < store_client_settings{}.attempt_timeout);
+  CHECK(link.longest_wait < store_client_settings{}.attempt_timeout);
   for (const auto& copy : copies) {
     CHECK(copy.count(kind::live) == 1);
     CHECK(copy.count(kind::put) == slots * rows);
@@ -132,13 +120,64 @@ TEST_CASE_METHOD(large_cluster, "a watch gets what it has missed over a thin lin
   for (store::slot_id slot = 0; slot < 32; ++slot)
     fill(table::user, keys_of(slot, table::user, 100), std::string(2000, 'v'));
   sim.advance(1s);
-  thin_link_to_watcher();
+  auto link = thin_link_to_watcher();
   sim.network().heal();
   sim.advance(35s); // the rows take 27 s
-  sim.network().set_faults({});
   CHECK(copy.count(kind::resync) == 0);
   CHECK(copy.count(kind::put) == 3200);
-  CHECK(longest_wait < store_client_settings{}.attempt_timeout);
+  CHECK(link.longest_wait < store_client_settings{}.attempt_timeout);
+}
+
+TEST_CASE_METHOD(large_cluster, "changes that a thin link does not carry keep no other table's waiting") {
+  const bool has_begun = GENERATE(true, false);
+  contract_copy busy, quiet;
+  watch(quiet, table::paths);
+  const auto write = [&](int round) {
+    std::vector<std::string> keys(50);
+    std::ranges::generate(keys, [key = 50 * round]() mutable { return std::to_string(key++); });
+    fill(table::mappings, keys, std::string(2000, 'v'));
+  };
+  auto link = thin_link_to_watcher();
+  for (int round = 0; round < 100; ++round, sim.advance(50ms)) { // eight times what fits
+    if (round == (has_begun ? 0 : 20))
+      watch(busy, table::mappings);
+    write(round);
+  }
+  fill(table::paths, {"urgent"}, "value");
+  sim.advance(500ms);
+  CHECK(quiet.rows.size() == 1);
+  sim.advance(40s); // all rows take 42 s
+  CHECK(link.longest_wait.count() < 600);
+  CHECK(busy.count(kind::put) == 5000);
+  CHECK(busy.count(kind::suspect) + quiet.count(kind::suspect) == 0);
+}
+
+TEST_CASE_METHOD(large_cluster, "changes go on when the questions behind them are lost for a while") {
+  contract_copy copy;
+  watch(copy, table::user);
+  sim.advance(500ms);
+  sim.network().set_faults([](const runtime::frame_event& frame) -> runtime::frame_verdict {
+    return {frame.kind == static_cast<std::uint16_t>(store::frame_kind::watch_mark)};
+  });
+  fill(table::user, keys_of(0, table::user, 400), std::string(2000, 'v'));
+  sim.advance(2s);
+  CHECK(copy.count(kind::put) < 400);
+  sim.network().set_faults({});
+  sim.advance(2s);
+  CHECK(copy.count(kind::put) == 400);
+  CHECK(copy.count(kind::suspect) == 0);
+}
+
+TEST_CASE_METHOD(large_cluster, "a far watch gets a megabyte of changes within eight round trips") {
+  contract_copy copy;
+  sim.network().set_faults([](const runtime::frame_event& frame) -> runtime::frame_verdict {
+    return {.delay = frame.to == "e1" ? 100ms : 0ms};
+  });
+  watch(copy, table::user);
+  sim.advance(1s);
+  fill(table::user, keys_of(0, table::user, 500), std::string(2000, 'v'));
+  sim.advance(800ms);
+  CHECK(copy.count(kind::put) == 500);
 }
 
 TEST_CASE_METHOD(one_large_node, "a far watch that has missed a little of many large slots is soon up to date") {
@@ -162,14 +201,13 @@ TEST_CASE_METHOD(one_large_node, "a far watch that has missed a little of many l
 
 TEST_CASE_METHOD(large_cluster, "a scan whose page was too large for a thin link goes on with smaller ones") {
   fill(table::user, keys_of(0, table::user, 3000), std::string(600, 'v'));
-  thin_link_to_watcher();
+  auto link = thin_link_to_watcher();
   CHECK_FALSE(scan("", ""));
   sim.advance(8s);
   std::size_t rows = 0;
   for (auto page = scan("", ""); page; page = scan("", page->continuation))
     if (rows += page->entries.size(); page->continuation.empty())
       break;
-  sim.network().set_faults({});
   CHECK(rows == 3000);
 }
 

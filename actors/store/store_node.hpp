@@ -14,6 +14,7 @@
 
 #include "actors/store/background_window.hpp"
 #include "actors/store/client_batch.hpp"
+#include "actors/store/link_window.hpp"
 #include "actors/store/messages.hpp"
 #include "actors/store/names.hpp"
 #include "actors/store/register_actor.hpp"
@@ -143,6 +144,8 @@ private:
     store::timestamp sent{};
   };
   static constexpr std::size_t least_window_bytes = 8192;
+  /// Every store node has as much. With three at 2 Mbit/s the longest queue was 0.5 s, and 0.9 s with 16 KiB.
+  static constexpr std::size_t least_link_bytes = 4096;
   /// A node that has streams here.
   struct watcher {
     std::size_t streams = 0;
@@ -156,6 +159,9 @@ private:
     background_window window{least_window_bytes, 8 * watch_queue::frame_bytes};
     std::size_t untaken_bytes = 0;
     std::vector<store::subscription_id> crowded_out;
+    /// For all frames; and since when it has been full without an answer.
+    link_window link{least_link_bytes, link_window::most_of_a_connection};
+    std::optional<store::timestamp> silent_since;
   };
 
   void start(store_messages::loaded_slots& loaded);
@@ -221,6 +227,8 @@ private:
   void flush_later();
   void flush_streams();
   void send_records(const std::string& client, watcher& to);
+  void mark_link(const std::string& client, watcher& to);
+  void send_mark(const std::string& client, watcher& to);
   /// False when its next frame needs nothing of the disk.
   bool await_reader(store::subscription_id id, stream& each);
   void ask_reader();

@@ -1,8 +1,9 @@
 // Watches of other nodes: streams of what shards publish, and the marks that say how far each is.
 //
 // A client gets records as fast as it takes them and no faster: what its connection has no room for would be lost, and
-// a table that is larger than that room would begin again for ever. Snapshots and missed changes get less still: so
-// much as keeps the client's other answers from waiting long behind them (background_window.hpp).
+// a table that is larger than that room would begin again for ever. What the link to it does not carry waits here, too
+// (link_window.hpp), where each stream has its turn: in the link's queue it would keep all other streams and answers
+// waiting. Snapshots and missed changes get less still, a frame at a time (background_window.hpp).
 
 #include "actors/store/frames.hpp"
 #include "actors/store/store_node.hpp"
@@ -60,7 +61,8 @@ store_node::answer store_node::on_watch(const std::string& client, byte_view bod
   const auto id = new_request();
   auto& opened = streams_[id] = {client, decoded->slots, decoded->subscription};
   stream_ids_.emplace(name, id);
-  ++watchers_[client].streams;
+  if (auto& to = watchers_[client]; ++to.streams == 1)
+    send_mark(client, to); // how long the way takes without a queue
   std::map<store::slot_id, store::revision> from;
   for (const auto& point : decoded->resume)
     from[point.slot] = point.at;
@@ -159,7 +161,8 @@ void store_node::flush_streams() {
 
 /// A frame of each stream in turn.
 void store_node::send_records(const std::string& client, watcher& to) {
-  while (!to.ready.empty() && !to.full_since) {
+  to.link.tick(now());
+  for (mark_link(client, to); !to.ready.empty() && !to.full_since && to.link.has_room(); mark_link(client, to)) {
     const auto id = to.ready.front();
     to.ready.pop_front();
     const auto at = streams_.find(id);
@@ -178,11 +181,12 @@ void store_node::send_records(const std::string& client, watcher& to) {
       }
       pace = to.window.size() - to.untaken_bytes;
     }
-    const auto next = each.waiting.take_frame(pace);
+    const auto next = each.waiting.take_frame(std::max(to.link.portion(), least_link_bytes / 2), pace);
     await_reader(id, each); // while the client takes this one
     auto events = runtime::make_message(static_cast<std::uint16_t>(frame_kind::watch_events),
                                         store::encode(each.subscription, ++each.sequence, next.records));
     to.sent_bytes += runtime::flow_cost(events.view().size());
+    to.link.sent(events.view().size());
     runtime::cast(this, transport_, {client, std::string{store_client_name}}, std::move(events));
     each.unawaited += !pace && next.ends_amid_beginning ? 1 : 0;
     if (pace && next.ends_amid_beginning) {
@@ -196,6 +200,34 @@ void store_node::send_records(const std::string& client, watcher& to) {
       runtime::when_writable(this, transport_, client);
     }
   }
+}
+
+void store_node::mark_link(const std::string& client, watcher& to) {
+  if (!to.link.has_room() && !to.silent_since)
+    to.silent_since = now();
+  if (to.link.wants_mark(now()))
+    send_mark(client, to);
+}
+
+void store_node::send_mark(const std::string& client, watcher& to) {
+  const auto number = new_request();
+  to.link.mark(number, now());
+  const auto arrived = [this, client, number] {
+    const auto at = watchers_.find(client);
+    if (at == watchers_.end() || !at->second.link.answered(number, now()))
+      return;
+    at->second.silent_since.reset();
+    if (at->second.ready.empty())
+      return;
+    dirty_.insert(client);
+    flush_later();
+  };
+  runtime::request(this, transport_, {client, std::string{store_client_name}}, watch_mark(), full_for_too_long)
+      .then([arrived](const runtime::wire_message&) { arrived(); },
+            [arrived](const caf::error& fault) {
+              if (runtime::as_transport_error(fault) == runtime::transport_errc::refused) // by an older client
+                arrived();
+            });
 }
 
 bool store_node::await_reader(store::subscription_id id, stream& each) {
@@ -319,10 +351,12 @@ void store_node::on_tick() {
   // A replica that lost touch with its primary has nothing to say; the client misses the stream in the mark below, and
   // goes to another node.
   std::vector<store::subscription_id> stale;
+  const auto takes_nothing = [this](const watcher& one) {
+    return now() - std::min(one.full_since.value_or(now()), one.silent_since.value_or(now())) > full_for_too_long;
+  };
   for (const auto& [id, each] : streams_)
     if (std::ranges::any_of(each.slots, [this](auto slot) { return !is_current(slot); }) ||
-        (each.awaits_reader && reader_stall().count() > 0) ||
-        now() - watchers_.at(each.client).full_since.value_or(now()) > full_for_too_long)
+        (each.awaits_reader && reader_stall().count() > 0) || takes_nothing(watchers_.at(each.client)))
       stale.push_back(id);
   std::set<std::string> clients;
   for (const auto id : stale) {
@@ -335,6 +369,9 @@ void store_node::on_tick() {
       each.unawaited = 0;
       make_room(id, each);
     }
+  for (auto& [client, to] : watchers_)
+    if (!to.link.has_room()) // the last mark may have been lost
+      mark_link(client, to);
   // What is on its way goes first, so that a mark never names a frame that comes after it.
   flush_streams();
   std::map<std::string, store::watch_progress> marks;

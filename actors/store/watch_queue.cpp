@@ -58,11 +58,12 @@ std::optional<store::part_order> watch_queue::unread(std::size_t most_bytes) con
   return rows->order(most_bytes);
 }
 
-watch_queue::frame watch_queue::take_frame(std::optional<std::size_t> pace) {
+watch_queue::frame watch_queue::take_frame(std::size_t portion, std::optional<std::size_t> pace) {
   frame out;
   const auto has_room = [&](bool is_row_next) {
     const bool may_end = pace && out.ends_amid_beginning;
-    return out.bytes < frame_bytes && (!may_end || (out.bytes < *pace && (is_row_next || listed_bytes_ > 0)));
+    const auto most = pace && is_row_next ? frame_bytes : std::min(portion, frame_bytes);
+    return out.bytes < most && (!may_end || (out.bytes < *pace && (is_row_next || listed_bytes_ > 0)));
   };
   while (!empty() && !unread()) {
     auto& first = *parts_.begin();
@@ -70,7 +71,7 @@ watch_queue::frame watch_queue::take_frame(std::optional<std::size_t> pace) {
     if (!has_room(first.rows || is_paced(records.front(), records.back())))
       break;
     if (first.rows) {
-      read_rows(first, std::min(frame_bytes - out.bytes, pace.value_or(frame_bytes)), out);
+      read_rows(first, std::min(frame_bytes - out.bytes, pace.value_or(portion)), out);
       continue;
     }
     std::size_t count = 0;

@@ -38,9 +38,10 @@ public:
   /// What unread() said.
   void take_back(store::checkpoint_part read) { parts_.front().rows->ahead = std::move(read); }
   /// REQUIRES: nothing is unread().
+  /// @param portion it ends with the record that makes it so large, unless `pace` decides of that one.
   /// @param pace one with what slots begin with has about so many bytes, and ends amid that unless many changes
   /// follow.
-  [[nodiscard]] frame take_frame(std::optional<std::size_t> pace = std::nullopt);
+  [[nodiscard]] frame take_frame(std::size_t portion = frame_bytes, std::optional<std::size_t> pace = std::nullopt);
 
   [[nodiscard]] bool empty() const noexcept { return bytes_ == 0; }
   /// Of memory that it keeps. More than `frame_bytes` while a large snapshot is not read to its end.

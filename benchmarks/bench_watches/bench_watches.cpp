@@ -86,6 +86,10 @@ public:
     return {
         [this](runtime::tick_atom) { open_more(); },
         [this](runtime::wire_cast_atom, const std::string&, const runtime::wire_message& message) { count(message); },
+        [this](runtime::wire_request_atom, const std::string&, const runtime::wire_message&) {
+          ++told_.frames;
+          return watch_mark();
+        },
     };
   }
 

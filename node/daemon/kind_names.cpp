@@ -21,6 +21,7 @@ std::string kind_name(std::uint16_t kind) {
   case frame_kind::watch_reply: return "store.watch_reply";
   case frame_kind::watch_hold: return "store.watch_hold";
   case frame_kind::watch_taken: return "store.watch_taken";
+  case frame_kind::watch_mark: return "store.watch_mark";
   case frame_kind::roll_call: return "store.roll_call";
   case frame_kind::roll_answer: return "store.roll_answer";
   case frame_kind::slow_disk: return "store.slow_disk";
