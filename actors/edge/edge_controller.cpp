@@ -26,8 +26,11 @@ constexpr std::chrono::milliseconds grant_pause{500};
 /// One that fails has taken its whole deadline, so the next one does not wait for its turn.
 constexpr int renewals_per_ttl = 3;
 
-/// Of further visitors, the next packets ask again.
-constexpr std::size_t max_welcomed_at_once = 16'384;
+/// At one attachment. Of further ones, the next packets ask again.
+constexpr std::size_t max_waiting_visitors = 16'384;
+
+/// No attachment has this name.
+const std::string lane_of_attached;
 
 } // namespace
 
@@ -147,28 +150,24 @@ void edge_controller::lose_mappings() {
     unpublished_.insert(key);
 }
 
-/// One batch after the other. After one that fails, the next renewal goes on.
+/// After a call that fails, the next renewal goes on.
 void edge_controller::publish_mappings() {
-  if (is_publishing_)
-    return;
-  store::batch operations;
-  std::vector<std::string> keys;
-  for (std::size_t bytes = 0; !unpublished_.empty() && keys.size() < store::limits::batch_operations &&
-                              bytes + store::limits::value_bytes < store::limits::batch_bytes;) {
-    auto key = std::move(unpublished_.extract(unpublished_.begin()).value());
-    operations.push_back(store::put_op{store::table::mappings, key, model::encode(mappings_.at(key)), eid_lease_.id});
-    bytes += payload_bytes(operations.back());
-    keys.push_back(std::move(key));
+  while (!unpublished_.empty() && paced_.waiting(lane_of_attached) == 0) {
+    store::batch operations;
+    std::vector<std::string> keys;
+    while (!unpublished_.empty() && keys.size() < paced_calls::rows_together) {
+      const auto& key = keys.emplace_back(std::move(unpublished_.extract(unpublished_.begin()).value()));
+      operations.push_back(store::put_op{store::table::mappings, key, model::encode(mappings_.at(key)), eid_lease_.id});
+    }
+    ++publishing_;
+    paced_.execute(lane_of_attached, std::move(operations),
+                   [this, keys = std::move(keys)](const store::batch_reply& done) {
+                     --publishing_;
+                     if (done && std::ranges::all_of(*done, &store::op_result::ok))
+                       return publish_mappings();
+                     unpublished_.insert(keys.begin(), keys.end());
+                   });
   }
-  if (keys.empty())
-    return;
-  is_publishing_ = true;
-  store_.execute(std::move(operations), [this, keys = std::move(keys)](const store::batch_reply& done) {
-    is_publishing_ = false;
-    if (done && std::ranges::all_of(*done, &store::op_result::ok))
-      return publish_mappings();
-    unpublished_.insert(keys.begin(), keys.end());
-  });
 }
 
 /// Its address is an EID like all others, with another locator from now on: identity apart from location. The row is
@@ -177,14 +176,14 @@ void edge_controller::welcome(const visitor_news& host) {
   const auto eid = ip_prefix::make(host.address, host.address.bits());
   const model::eid_mapping here{host.tenant, eid, settings_.node, settings_.rloc, std::nullopt, host.attachment};
   const auto key = model::keys::mapping(here.tenant, here.eid);
-  if (welcoming_.size() >= max_welcomed_at_once || !welcoming_.insert(key).second)
+  if (paced_.waiting(host.attachment) >= max_waiting_visitors || !welcoming_.insert(key).second)
     return;
-  store_.put(store::table::mappings, key, model::encode(here), visitor_lease_.id,
-             [this, key](const expected<store::op_result, store::store_error>& done) {
-               welcoming_.erase(key);
-               if (!done || !done->ok())
-                 note_error("a visitor's mapping was not published; its next packet asks again");
-             });
+  paced_.execute(host.attachment, {store::put_op{store::table::mappings, key, model::encode(here), visitor_lease_.id}},
+                 [this, key](const store::batch_reply& done) {
+                   welcoming_.erase(key);
+                   if (!done || !done->front().ok())
+                     note_error("a visitor's mapping was not published; its next packet asks again");
+                 });
 }
 
 void edge_controller::tell_lease_regained() {
@@ -378,7 +377,7 @@ runtime::state_entries edge_controller::state_summary() const {
   std::string services;
   for (const auto& [name, binding] : bound_)
     services += (services.empty() ? "" : " ") + name;
-  return {{"ready", lease_held_ && unpublished_.empty() && !is_publishing_ && is_reconciled_ ? "true" : "false"},
+  return {{"ready", lease_held_ && unpublished_.empty() && publishing_ == 0 && is_reconciled_ ? "true" : "false"},
           {"lease_held", lease_held_ ? "true" : "false"},
           {"leases_lost", std::to_string(leases_lost_)},
           {"services", services},

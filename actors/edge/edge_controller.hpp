@@ -11,6 +11,7 @@
 #include "actors/edge/left_rows.hpp"
 #include "actors/edge/messages.hpp"
 #include "actors/store/actor_store.hpp"
+#include "actors/store/paced_calls.hpp"
 #include "runtime/directory.hpp"
 #include "runtime/observed.hpp"
 
@@ -87,11 +88,15 @@ private:
   const caf::actor supervisor_, store_client_;
   const std::shared_ptr<runtime::directory> directory_;
   actor_store store_;
+  /// Rows of mappings: a lane for each attachment's visitors, and one for what is attached.
+  paced_calls paced_{store_, [this] { return clock().now(); }};
 
   /// By key: of what is attached. And those that the store may lack.
   std::map<std::string, model::eid_mapping> mappings_;
   std::set<std::string> unpublished_;
-  bool lease_held_ = false, is_publishing_ = false, catalogue_live_ = false, is_reconciled_ = false;
+  /// Calls with some of them that have no answer yet.
+  std::size_t publishing_ = 0;
+  bool lease_held_ = false, catalogue_live_ = false, is_reconciled_ = false;
   bool is_seeded_ = false, is_checking_ = false;
   /// Of what is attached: this process's, as the next may have other attachments. Of visitors: the edge's.
   lasting_lease eid_lease_, visitor_lease_;

@@ -2,6 +2,7 @@
 
 #include "actors/edge/edge_world_test.hpp"
 #include "actors/edge/flow_eraser.hpp"
+#include "actors/store/thin_link_test.hpp"
 
 #include <catch2/catch.hpp>
 
@@ -12,24 +13,8 @@ using namespace std::chrono_literals;
 
 namespace {
 
-/// While it lasts the edge sends half a Mbit/s: the rows of 4,000 flows take 15 s.
-struct thin_link {
-  explicit thin_link(world& of) : simulation{of.simulation} {
-    simulation.network().set_faults([this](const runtime::frame_event& frame) -> runtime::frame_verdict {
-      if (frame.from != "e1")
-        return {};
-      free_at = std::max(free_at, simulation.now()) + 16us * static_cast<int>(frame.bytes);
-      const auto wait = std::chrono::ceil<std::chrono::milliseconds>(free_at - simulation.now());
-      longest_wait = std::max(longest_wait, wait);
-      return {.delay = wait};
-    });
-  }
-  ~thin_link() { simulation.network().set_faults({}); }
-
-  runtime::simulation& simulation;
-  store::timestamp free_at{};
-  std::chrono::milliseconds longest_wait{};
-};
+/// The rows of 4,000 flows take 15 s.
+constexpr thin_link::rates half_a_mbit_out{.mbit_out = 0.5};
 
 /// Erases 64 rows, of versions 1 to 64.
 class erasing : public caf::event_based_actor {
@@ -59,7 +44,7 @@ TEST_CASE("an edge with a thin link publishes and erases many rows without crowd
   const auto path = w.published(connection).value().path;
   for (flow.destination_port = 1000; flow.destination_port < 1000 + flows; ++flow.destination_port)
     w.fast_path.events.emplace_back(dataplane::flow_listed{0, flow, path});
-  thin_link link{w};
+  thin_link link{w.simulation, "e1", half_a_mbit_out};
   w.tell(dataplane::flow_listed{0, flow, path});
   w.pass(20s);
   CHECK(w.published(to_string(flow)));
@@ -83,7 +68,7 @@ TEST_CASE("a provisional service makes no flow wait for a store that has yet to 
     w.fast_path.events.emplace_back(packet);
   w.tell(packet);
   w.simulation.network().heal();
-  thin_link link{w};
+  thin_link link{w.simulation, "e1", half_a_mbit_out};
   const auto goes_at_once = [&](const std::string& tuple) {
     w.fast_path.orders.clear();
     w.simulation.hold_back(w.e1_client.id());
@@ -102,7 +87,7 @@ TEST_CASE("a strict service that is flooded sets up as many flows as its thin li
   world w;
   w.publish_service();
   auto packet = w.raise(connection);
-  thin_link link{w};
+  thin_link link{w.simulation, "e1", half_a_mbit_out};
   for (packet.tuple.source_port = 1; packet.tuple.source_port <= 10'000; ++packet.tuple.source_port) { // in 10 s
     packet.hold = ++w.last_hold;
     if (packet.tuple.source_port % 10 == 0)
@@ -141,4 +126,38 @@ TEST_CASE("a row that the store refuses does not have the others erased again") 
   w.pass(1200ms);
   CHECK(asked[7] == 3);
   CHECK(std::ranges::count_if(asked, [](const auto& row) { return row.second == 1; }) == 63);
+}
+
+TEST_CASE("who forges addresses where hosts may roam neither clogs the edge's link nor keeps out others' visitors") {
+  world w;
+  const auto honest = parse_ip("10.9.0.7").value();
+  thin_link link{w.simulation, "e1", {2, 2}};
+  for (std::uint32_t i = 1; i <= 30'000; ++i) { // in 6 s
+    const dataplane::host_appeared forged{2, 0, ip_address::v4(0x0a02'0000 + i)};
+    if (i % 50 == 0)
+      w.tell(forged);
+    else
+      w.fast_path.events.emplace_back(forged);
+    if (i == 20'000)
+      w.tell(dataplane::host_appeared{1, 0, honest});
+  }
+  CHECK(link.longest_wait.count() < 600);
+  CHECK(std::ranges::any_of(w.fast_path.all<dataplane::set_mappings>(),
+                            [&](const auto& order) { return order.table->lookup(0, honest) != nullptr; }));
+}
+
+TEST_CASE("an edge with many prefixes publishes them again over a thin link") {
+  std::vector<model::eid_mapping> attached(5000, {0, {}, "e1", rloc_of_e1});
+  for (std::uint32_t address = 0xc612'0000; auto& each : attached)
+    each.eid = ip_prefix::make(ip_address::v4(address++), 32);
+  world w{model::fallback::drop, 16, attached};
+  w.pass(2s);
+  thin_link link{w.simulation, "e1", half_a_mbit_out};
+  const store::get_op last{store::table::mappings, model::keys::mapping(0, parse_prefix("198.18.9.99/32").value())};
+  const auto former = w.execute(last).found.value().lease;
+  ++w.lease;
+  caf::anon_send_exit(w.e1.directory->find(edge_names::controller("e1")), caf::exit_reason::kill);
+  w.pass(25s);
+  REQUIRE(link.longest_wait.count() < 600);
+  CHECK(w.execute(last).found.value().lease != former);
 }

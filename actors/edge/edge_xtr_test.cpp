@@ -144,3 +144,22 @@ TEST_CASE("what another system says neither replaces nor removes a row of our ow
   w.pass(10s);
   CHECK(w.rloc_of(found) == "172.30.1.2");
 }
+
+TEST_CASE("many packets to an EID that is found elsewhere make no call of the store each") {
+  world_with_xtr w;
+  constexpr std::size_t packets = 1000;
+  std::size_t bytes = 0;
+  w.simulation.network().set_faults([&](const runtime::frame_event& frame) {
+    bytes += frame.from == "e1" ? frame.bytes : 0;
+    return runtime::frame_verdict{};
+  });
+  if (GENERATE(false, true)) // their first one has to put it back
+    REQUIRE(w.execute(store::erase_op{store::table::mappings, world_with_xtr::key_of(found)}).ok());
+  w.pass(100ms);
+  for (std::size_t i = 0; i < packets; ++i)
+    caf::anon_send(w.xtr, find_eid{0, ip("203.0.113.7")});
+  w.pass(1s);
+  w.simulation.network().set_faults({});
+  CHECK(bytes < 16 * packets);
+  CHECK(w.rloc_of(found) == "10.0.3.2");
+}

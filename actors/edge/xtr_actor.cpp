@@ -160,21 +160,32 @@ void xtr_actor::send_datagrams(const lisp::datagram_batch& datagrams) {
 void xtr_actor::take(const lisp::map_cache_effects::news& news) {
   const auto key = model::keys::mapping(news.eid.instance_id, news.eid.prefix);
   if (news.record) {
-    known_.insert_or_assign(key, model::encode(mapping_of(news)));
-    publish(key);
+    // Each packet to an EID that the switch does not know yet brings the same news.
+    const auto value = model::encode(mapping_of(news));
+    const bool is_new = std::exchange(known_[key], value) != value;
+    const auto row = rows_.find(key);
+    if (is_new || (!writing_.contains(key) && (row == rows_.end() || row->second.value != value)))
+      publish(key);
   } else if (known_.erase(key) > 0 || rows_.contains(key)) { // also where another edge has written it since
     publish(key);
   }
 }
 
+void xtr_actor::call(const std::string& lane, store::operation op,
+                     std::function<void(const store::batch_reply&)> done) {
+  const auto open = writing_.emplace(key_of(op));
+  paced_.execute(lane, {std::move(op)}, [this, open, done = std::move(done)](const store::batch_reply& reply) {
+    writing_.erase(open);
+    done(reply);
+  });
+}
+
 void xtr_actor::publish(const std::string& key) {
-  ++writing_;
-  store_.get(store::table::mappings, key, [this, key](const expected<store::op_result, store::store_error>& got) {
-    --writing_;
+  call("reads", store::get_op{store::table::mappings, key}, [this, key](const store::batch_reply& got) {
     if (!got)
       unpublished_.insert(key);
     else
-      replace(key, got->found);
+      replace(key, got->front().found);
   });
 }
 
@@ -186,9 +197,7 @@ void xtr_actor::replace(const std::string& key, const std::optional<store::entry
   store::operation change = store::erase_op{store::table::mappings, key, version};
   if (known != known_.end())
     change = store::compare_and_set_op{store::table::mappings, key, known->second, version, settings_.lease};
-  ++writing_;
-  store_.execute({std::move(change)}, [this, key](const store::batch_reply& done) {
-    --writing_;
+  call("writes", std::move(change), [this, key](const store::batch_reply& done) {
     if (done && done->front().code == store::op_code::conflict) // what was read may have been the cache's
       replace(key, done->front().found);
     else if (!done || !done->front().ok())
@@ -198,23 +207,18 @@ void xtr_actor::replace(const std::string& key, const std::optional<store::entry
 
 /// What another edge has written over is left alone: two that have heard differently would take turns.
 void xtr_actor::mend_rows() {
-  if (writing_ > 0)
+  if (!writing_.empty())
     return;
-  store::batch stale;
   for (const auto& [key, row] : rows_) {
     const auto known = known_.find(key);
     if (known != known_.end() && known->second != row.value)
       unpublished_.insert(key);
-    else if (known == known_.end() && clock().now() >= asks_until_ && stale.size() < store::limits::batch_operations)
-      stale.push_back(store::erase_op{store::table::mappings, key, row.version});
+    else if (known == known_.end() && clock().now() >= asks_until_)
+      call("erasures", store::erase_op{store::table::mappings, key, row.version}, [](const store::batch_reply&) {});
   }
   for (const auto& key : std::exchange(unpublished_, {}))
     if (known_.contains(key))
       publish(key);
-  if (stale.empty())
-    return;
-  ++writing_;
-  store_.execute(std::move(stale), [this](const store::batch_reply&) { --writing_; });
 }
 
 runtime::state_entries xtr_actor::state_summary() const {

@@ -12,6 +12,7 @@
 #include "actors/lisp/datagram_port.hpp"
 #include "actors/lisp/map_cache.hpp"
 #include "actors/store/actor_store.hpp"
+#include "actors/store/paced_calls.hpp"
 #include "runtime/directory.hpp"
 #include "runtime/observed.hpp"
 
@@ -58,11 +59,13 @@ private:
   void publish(const std::string& key);
   /// @param row what the store had last.
   void replace(const std::string& key, const std::optional<store::entry>& row);
+  void call(const std::string& lane, store::operation op, std::function<void(const store::batch_reply&)> done);
   void mend_rows();
 
   const xtr_settings settings_;
   const std::shared_ptr<runtime::directory> directory_;
   actor_store store_;
+  paced_calls paced_{store_, [this] { return clock().now(); }};
   lisp::map_cache cache_;
   std::shared_ptr<lisp::datagram_port> port_;
   /// Keys of table `mappings` that are delegations.
@@ -76,8 +79,8 @@ private:
   std::map<std::string, std::string> known_;
   std::map<std::string, store::entry> rows_;
   std::set<std::string> unpublished_;
-  /// Writes that are on their way to the store.
-  std::size_t writing_ = 0;
+  /// The key of each call that has no answer yet.
+  std::multiset<std::string> writing_;
 };
 
 } // namespace glocal::actors

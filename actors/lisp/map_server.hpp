@@ -57,6 +57,8 @@ public:
 
   /// Writes under way at once; beyond, registrations are refused as overloaded.
   static constexpr std::size_t max_pending = 10'000;
+  /// Beyond so many, what needs no key is refused: subscriptions, and questions for chains.
+  static constexpr std::size_t max_pending_for_anybody = max_pending / 2;
   /// Map-Notifies that wait for an acknowledgement.
   static constexpr std::size_t max_unacknowledged = 100'000;
   static constexpr std::size_t max_subscriptions = 1'000'000;
@@ -150,6 +152,9 @@ private:
     model::lisp_subscription what;
     ip_address local;
   };
+  struct dropping {
+    std::string key;
+  };
   /// A flow, or an instance's name, on its way to an answer.
   struct chain_question {
     std::uint64_t nonce = 0;
@@ -160,7 +165,8 @@ private:
     five_tuple flow;
     std::optional<model::flow_record> decided;
   };
-  using pending_work = std::variant<registration, subscribing, publishing, adopting, unsubscribing, chain_question>;
+  using pending_work =
+      std::variant<registration, subscribing, publishing, adopting, unsubscribing, dropping, chain_question>;
   struct held_lease {
     std::chrono::milliseconds ttl{};
     time_point renewed_at{};
@@ -243,6 +249,7 @@ private:
   void send_smr(const requester& to, const address& changed, const peer_profile& profile, effects& out);
   void send_smr(const requester_book::smr& order, effects& out);
   void look_after_subscriptions(time_point now, effects& out);
+  void drop_unheard(effects& out);
   void adopt(const std::string& key, subscription_state& orphan, effects& out);
   void count_server(const std::string& node, int change);
   void on_written(registration& work, const write_result& result, time_point now, effects& out);
@@ -250,6 +257,7 @@ private:
   void on_written(publishing& work, const write_result& result, time_point now, effects& out);
   void on_written(adopting& work, const write_result& result, time_point now, effects& out);
   void on_written(unsubscribing& work, const write_result& result, time_point now, effects& out);
+  void on_written(dropping& work, const write_result& result, time_point now, effects& out);
   [[nodiscard]] mapping_record news_of(const instance_prefix& eid) const;
 
   // map_server.cpp
@@ -278,6 +286,8 @@ private:
   std::map<std::string, std::size_t> served_by_;
   /// Those with news that could not be written, or sent.
   std::set<std::string> delayed_news_;
+  /// Those that nobody acknowledged, until they are erased or made anew.
+  std::set<std::string> unheard_;
 
   std::unordered_map<std::uint64_t, pending_work> pending_;
   std::uint64_t next_token_ = 1;

@@ -51,7 +51,7 @@ void map_server::on_special_request(const map_request& message, const map_reques
   const auto tenant = instance_of(about.eid.eid);
   if (!may_ask(in.remote.address, {tenant, ip_prefix::make(flow->destination, flow->destination.bits())}, now))
     return refuse(refusal::rate_limited);
-  if (pending_.size() >= max_pending)
+  if (pending_.size() >= max_pending_for_anybody)
     return refuse(refusal::overloaded);
   const auto key = asked.flow = project(settings_.projection, *flow);
   out.requests.push_back(

@@ -11,8 +11,8 @@ namespace {
 
 /// A node whose lease has ended may have a new one already on the way.
 constexpr std::chrono::seconds take_over_after{1};
-/// Written together: a quarter of what a batch may have.
-constexpr std::size_t publications_at_once = store::limits::batch_operations / 4;
+/// Written together: some 16 KiB, which a thin link carries in time.
+constexpr std::size_t publications_at_once = 64;
 
 std::string identity_bytes(const xtr_identity& who) {
   std::string out(model::lisp_subscription::xtr_bytes, '\0');
@@ -60,7 +60,7 @@ bool map_server::subscribe(const map_request& message, const instance_prefix& wa
     refuse(refusal::replayed);
     return true;
   }
-  if (pending_.size() >= max_pending) {
+  if (pending_.size() >= max_pending_for_anybody) {
     refuse(refusal::overloaded);
     return true;
   }
@@ -76,6 +76,7 @@ bool map_server::subscribe(const map_request& message, const instance_prefix& wa
                             {store::erase_op{store::table::subscriptions, key, known->second.version}}});
     return true;
   }
+  unheard_.erase(key);
   auto value = model::encode(made);
   out.requests.push_back({start(subscribing{key, std::move(made), who.local}),
                           0,
@@ -103,8 +104,8 @@ void map_server::on_written(unsubscribing& work, const write_result& result, tim
     return;
   ++counters_.unsubscribed;
   const auto* of = sites_.find(work.what.site);
-  if (of == nullptr || work.local.is_unspecified())
-    return; // dropped by us
+  if (of == nullptr)
+    return;
   mapping_record gone;
   gone.eid = make_eid(work.what.eid, work.what.tenant);
   send_notify(*of, work.what, work.local, work.what.nonce, std::move(gone), {}, now, out);
@@ -239,7 +240,6 @@ void map_server::send_notify(const site& of, const model::lisp_subscription& to,
 }
 
 void map_server::repeat_notifies(time_point now, effects& out) {
-  std::vector<std::string> dead;
   for (auto at = unacknowledged_.begin(); at != unacknowledged_.end();) {
     auto& one = at->second;
     auto& so_far = one.tells.so_far;
@@ -248,7 +248,7 @@ void map_server::repeat_notifies(time_point now, effects& out) {
     } else if (so_far.made >= settings_.notify_tries) {
       ++counters_.given_up;
       if (so_far.must_be_heard)
-        dead.push_back(one.tells.subscription);
+        unheard_.insert(one.tells.subscription);
       at = unacknowledged_.erase(at);
     } else if (++counters_.retransmissions; is_told_anew(one.tells, at->first.second)) {
       at = unacknowledged_.erase(at);
@@ -259,12 +259,33 @@ void map_server::repeat_notifies(time_point now, effects& out) {
       ++at;
     }
   }
-  for (const auto& key : dead)
-    if (const auto at = subscriptions_.find(key); at != subscriptions_.end())
-      out.requests.push_back({start(unsubscribing{key, at->second.what, {}}),
-                              0,
-                              {},
-                              {store::erase_op{store::table::subscriptions, key, at->second.version}}});
+  drop_unheard(out);
+}
+
+/// Again and again until they are gone: they hang on no lease.
+void map_server::drop_unheard(effects& out) {
+  for (auto key = unheard_.begin(); key != unheard_.end() && pending_.size() < max_pending_for_anybody;) {
+    const auto at = subscriptions_.find(*key);
+    if (at == subscriptions_.end() || at->second.what.server != settings_.node) {
+      key = unheard_.erase(key);
+      continue;
+    }
+    if (!std::exchange(at->second.busy, true))
+      out.requests.push_back(
+          {start(dropping{*key}), 0, {}, {store::erase_op{store::table::subscriptions, *key, at->second.version}}});
+    ++key;
+  }
+}
+
+void map_server::on_written(dropping& work, const write_result& result, time_point, effects&) {
+  if (const auto at = subscriptions_.find(work.key); at != subscriptions_.end()) {
+    at->second.busy = false;
+    delayed_news_.insert(work.key);
+  }
+  if (!all_done(result))
+    return;
+  ++counters_.unsubscribed;
+  unheard_.erase(work.key);
 }
 
 /// A subscriber drops what has a lower nonce than it has heard, whatever prefix that was about (RFC 9437 section 6).
@@ -342,7 +363,7 @@ void map_server::look_after_subscriptions(time_point now, effects& out) {
 }
 
 void map_server::adopt(const std::string& key, subscription_state& orphan, effects& out) {
-  if (orphan.busy || pending_.size() >= max_pending)
+  if (orphan.busy || pending_.size() >= max_pending_for_anybody)
     return;
   auto mine = orphan.what;
   mine.server = settings_.node;

@@ -290,4 +290,31 @@ TEST_CASE("news beyond what may be unacknowledged is told later") {
   CHECK(w.server().counters().given_up == subscribers * 2 * at_once); // each was tried
 }
 
+TEST_CASE("subscriptions, which need no key, leave room for registrations") {
+  world w;
+  effects unanswered;
+  for (int net = 0; net < 45; ++net) {
+    auto many = subscription("10.0.0.0/32", 100);
+    for (int i = 1; i < 255; ++i)
+      many.records.push_back({true, make_eid(prefix("10.1." + std::to_string(net) + "." + std::to_string(i) + "/32"))});
+    w.server().receive({{ip("10.0.9.9"), 4342}, ip("10.0.2.2"), encapsulated(many)}, w.now, unanswered);
+  }
+  REQUIRE(w.refused(refusal::overloaded) > 0);
+  CHECK(w.registered(branch_at("10.0.4.2")).size() == 1);
+}
+
+TEST_CASE("a subscription that was never acknowledged ends also when the store fails at first") {
+  world w;
+  (void)w.receive(encapsulated(subscription("192.168.2.0/24", 100)));
+  effects lost;
+  while (lost.requests.empty())
+    w.server().tick(w.now += 1s, lost);
+  w.server().written(lost.requests.front().token, unexpected{store::store_error::overloaded}, w.now, lost);
+  const bool is_made_anew = GENERATE(false, true);
+  if (is_made_anew)
+    (void)w.receive(acknowledged(only<map_notify>(w.receive(encapsulated(subscription("192.168.2.0/24", 200))))));
+  w.advance(1s);
+  CHECK(w.server().subscriptions().size() == (is_made_anew ? 1 : 0));
+}
+
 } // namespace glocal::lisp

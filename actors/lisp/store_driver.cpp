@@ -28,9 +28,10 @@ void store_driver::carry_out(effects&& what) {
   for (auto& order : what.requests)
     write(std::move(order));
   for (const auto& order : what.renewals)
-    store_.renew_lease(order.lease, [this, token = order.token](const expected<void, store::store_error>& result) {
-      step([&](map_server& server, effects& out) { server.renewed(token, result, now_(), out); });
-    });
+    paced_.renew_lease("renewals", order.lease,
+                       [this, token = order.token](const expected<void, store::store_error>& result) {
+                         step([&](map_server& server, effects& out) { server.renewed(token, result, now_(), out); });
+                       });
 }
 
 void store_driver::write(store_request&& order) {
@@ -38,7 +39,7 @@ void store_driver::write(store_request&& order) {
     return execute(std::move(order));
   const auto lease = order.lease;
   const auto ttl = order.ttl;
-  store_.grant_lease(lease, ttl,
+  paced_.grant_lease("grants", lease, ttl,
                      [this, order = std::move(order)](const expected<void, store::store_error>& granted) mutable {
                        if (granted)
                          return execute(std::move(order));
@@ -49,9 +50,11 @@ void store_driver::write(store_request&& order) {
 }
 
 void store_driver::execute(store_request&& order) {
-  store_.execute(std::move(order.operations), [this, token = order.token](const map_server::write_result& result) {
-    step([&](map_server& server, effects& out) { server.written(token, result, now_(), out); });
-  });
+  const std::string lane{order.operations.empty() ? "" : store::name(table_of(order.operations.front()))};
+  paced_.execute(lane, std::move(order.operations),
+                 [this, token = order.token](const map_server::write_result& result) {
+                   step([&](map_server& server, effects& out) { server.written(token, result, now_(), out); });
+                 });
 }
 
 } // namespace glocal::lisp

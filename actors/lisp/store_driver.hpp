@@ -1,10 +1,12 @@
 #pragma once
 // Carries a Map-Server's effects to a store and brings the answers back: the same in an actor, a test and a fuzzer.
+// Renewals, grants and the calls on each table take turns, so that a flood of one kind leaves room for the others.
 //
 // Threading: the store's owner. REQUIRES: outlives neither the server nor the store, and the store calls back only
 // while both are there.
 
 #include "actors/lisp/shared_map_server.hpp"
+#include "actors/store/paced_calls.hpp"
 #include "store/store.hpp"
 
 #include <functional>
@@ -40,6 +42,7 @@ private:
   store::store& store_;
   clock now_;
   sender send_;
+  actors::paced_calls paced_{store_, now_};
   std::vector<store::watch_id> watches_;
 };
 

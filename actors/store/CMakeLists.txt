@@ -15,6 +15,6 @@ glocal_test(actors_store_test
           store_register_kinds_test.cpp store_register_test.cpp store_repeats_test.cpp store_resize_test.cpp store_slow_disk_test.cpp
           store_threads_test.cpp background_window_test.cpp watch_queue_test.cpp store_leases_test.cpp store_disk_stories_test.cpp
           store_power_stories_test.cpp log_actor_test.cpp store_bursts_test.cpp replica_outbox_test.cpp link_window_test.cpp store_thin_links_test.cpp
-          client_window_test.cpp
+          client_window_test.cpp paced_calls_test.cpp
   LINKS glocal_actors_store)
 target_precompile_headers(actors_store_test REUSE_FROM glocal_caf_pch)
