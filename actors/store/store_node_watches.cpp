@@ -35,6 +35,7 @@ constexpr std::chrono::seconds reader_patience{3};
 /// A paced frame is waited for so long: the answer may have been lost.
 constexpr std::chrono::seconds taking_patience{2};
 constexpr std::chrono::seconds stream_tick_period{1};
+constexpr std::size_t never_full = std::size_t{1} << 60;
 
 } // namespace
 
@@ -212,10 +213,12 @@ void store_node::mark_link(const std::string& client, watcher& to) {
 void store_node::send_mark(const std::string& client, watcher& to) {
   const auto number = new_request();
   to.link.mark(number, now());
-  const auto arrived = [this, client, number] {
+  const auto arrived = [this, client, number](bool is_understood) {
     const auto at = watchers_.find(client);
     if (at == watchers_.end() || !at->second.link.answered(number, now()))
       return;
+    if (!is_understood) // an older client, which would warn of each one
+      at->second.link = link_window{never_full, never_full};
     at->second.silent_since.reset();
     if (at->second.ready.empty())
       return;
@@ -223,10 +226,10 @@ void store_node::send_mark(const std::string& client, watcher& to) {
     flush_later();
   };
   runtime::request(this, transport_, {client, std::string{store_client_name}}, watch_mark(), full_for_too_long)
-      .then([arrived](const runtime::wire_message&) { arrived(); },
+      .then([arrived](const runtime::wire_message&) { arrived(true); },
             [arrived](const caf::error& fault) {
-              if (runtime::as_transport_error(fault) == runtime::transport_errc::refused) // by an older client
-                arrived();
+              if (runtime::as_transport_error(fault) == runtime::transport_errc::refused)
+                arrived(false);
             });
 }
 
