@@ -3,14 +3,38 @@
 #include "actors/store/store_cluster_test.hpp"
 #include "actors/store/thin_link_test.hpp"
 
+#include <deque>
+#include <set>
+
 using namespace glocal;
 using namespace glocal::actors;
 using namespace std::chrono_literals;
 using store::contract_copy;
+using store::frame_kind;
 using store::table;
 using kind = store::watch_event::kind;
 
 namespace {
+
+bool is_kind(const runtime::frame_event& frame, frame_kind what) {
+  return frame.kind == static_cast<std::uint16_t>(what);
+}
+
+/// Stands before a store_client, and knows no requests.
+class older_client final : public runtime::observed_actor {
+public:
+  older_client(caf::actor_config& config, caf::actor client)
+      : runtime::observed_actor{config, "older client", "older"}, client_{std::move(client)} {}
+
+  caf::behavior make_behavior() override {
+    return {[this](runtime::wire_cast_atom cast, const std::string& from, const runtime::wire_message& message) {
+      send(client_, cast, from, message);
+    }};
+  }
+
+private:
+  caf::actor client_;
+};
 
 struct large_cluster : store_cluster {
   using store_cluster::store_cluster;
@@ -157,7 +181,7 @@ TEST_CASE_METHOD(large_cluster, "changes go on when the questions behind them ar
   watch(copy, table::user);
   sim.advance(500ms);
   sim.network().set_faults([](const runtime::frame_event& frame) -> runtime::frame_verdict {
-    return {frame.kind == static_cast<std::uint16_t>(store::frame_kind::watch_mark)};
+    return {is_kind(frame, frame_kind::watch_mark)};
   });
   fill(table::user, keys_of(0, table::user, 400), std::string(2000, 'v'));
   sim.advance(2s);
@@ -178,6 +202,51 @@ TEST_CASE_METHOD(large_cluster, "a far watch gets a megabyte of changes within e
   fill(table::user, keys_of(0, table::user, 500), std::string(2000, 'v'));
   sim.advance(800ms);
   CHECK(copy.count(kind::put) == 500);
+}
+
+TEST_CASE_METHOD(one_large_node,
+                 "a node that has changes for many watchers hears the first before it serves the last") {
+  std::deque<remote_store> edges;
+  std::vector<contract_copy> copies(80);
+  for (auto& copy : copies) {
+    const auto name = "w" + std::to_string(edges.size());
+    edges.emplace_back(sim.own(sim.system().spawn<store_user>(name, add_client(sim.node(name)))));
+    (void)edges.back().watch(table::user, "", [&copy](const store::watch_event& event) { copy.apply(event); });
+  }
+  sim.advance(1s);
+  std::set<std::string> served;
+  std::optional<std::size_t> served_when_heard;
+  sim.network().set_faults([&](const runtime::frame_event& frame) -> runtime::frame_verdict {
+    if (is_kind(frame, frame_kind::watch_events))
+      served.insert(frame.to);
+    else if (is_kind(frame, frame_kind::watch_mark) && frame.reply && !served_when_heard)
+      served_when_heard = served.size();
+    return {};
+  });
+  fill(table::user, keys_of(0, table::user, 2), std::string(60'000, 'v'));
+  sim.advance(1s);
+  sim.network().set_faults({});
+  CHECK(served_when_heard.value_or(copies.size()) < copies.size());
+  for (const auto& copy : copies)
+    CHECK(copy.count(kind::put) == 2);
+}
+
+TEST_CASE_METHOD(one_large_node, "an older client, which refuses marks, gets all changes and is soon asked no more") {
+  edge.directory->remove(std::string{store_client_name}, client);
+  edge.directory->add(std::string{store_client_name}, sim.own(sim.system().spawn<older_client>(client)));
+  std::size_t marks = 0;
+  sim.network().set_faults([&](const runtime::frame_event& frame) -> runtime::frame_verdict {
+    marks += frame.to == "e1" && is_kind(frame, frame_kind::watch_mark) ? 1 : 0;
+    return {};
+  });
+  contract_copy copy;
+  watch(copy, table::user);
+  fill(table::user, keys_of(0, table::user, 400), std::string(2000, 'v'));
+  sim.advance(15s);
+  sim.network().set_faults({});
+  CHECK(copy.count(kind::put) == 400);
+  CHECK(copy.count(kind::suspect) == 0);
+  CHECK(marks == 1);
 }
 
 TEST_CASE_METHOD(one_large_node, "a far watch that has missed a little of many large slots is soon up to date") {
@@ -216,7 +285,7 @@ TEST_CASE_METHOD(large_cluster, "a snapshot goes on when a client's answer is lo
   fill(table::user, keys, "value");
   sim.advance(500ms);
   sim.network().set_faults([](const runtime::frame_event& frame) -> runtime::frame_verdict {
-    return {frame.kind == static_cast<std::uint16_t>(store::frame_kind::watch_taken)};
+    return {is_kind(frame, frame_kind::watch_taken)};
   });
   const auto first = user->watch(table::user, "", [](const store::watch_event&) {});
   contract_copy copy;

@@ -323,6 +323,8 @@ private:
   std::map<std::pair<std::string, store::subscription_id>, store::subscription_id> stream_ids_;
   /// Of watchers_, those who have been given something since the last flush.
   std::set<std::string> dirty_;
+  /// They are served in the order of their names, round and round.
+  std::string last_served_;
   /// Streams whose watchers want nothing, and until when.
   std::map<store::subscription_id, store::timestamp> held_;
   /// Streams with slots that were not asked yet, and the one such slot whose answer is waited for.

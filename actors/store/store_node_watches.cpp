@@ -7,6 +7,7 @@
 
 #include "actors/store/frames.hpp"
 #include "actors/store/store_node.hpp"
+#include "runtime/after_sockets.hpp"
 #include "runtime/flow_control.hpp"
 
 #include <algorithm>
@@ -23,6 +24,8 @@ namespace {
 
 /// Sent to a client whenever half of its window is free. It leaves room for replication, where that is a store node.
 constexpr std::size_t burst_bytes = runtime::transport_limits{}.window_bytes / 8;
+/// For all clients together, before the node sees to other things: about a millisecond.
+constexpr std::size_t turn_bytes = std::size_t{1} << 20;
 /// A client that takes nothing for so long loses its streams; it has given them up by then.
 constexpr std::chrono::seconds full_for_too_long{10};
 /// No further slot is asked for its rows while streams that begin have so much to send.
@@ -151,11 +154,20 @@ void store_node::flush_later() {
     send(this, flush_atom_v);
 }
 
+/// Clients take turns, and the sockets come between. Marks that waited until a thousand clients had been served made
+/// all links seem thin: frames became small, and a fifth of the changes got through (bench_watches).
 void store_node::flush_streams() {
-  flush_pending_ = false;
-  for (const auto& client : std::exchange(dirty_, {}))
-    if (const auto to = watchers_.find(client); to != watchers_.end())
-      send_records(client, to->second);
+  for (std::size_t work = 0; !dirty_.empty() && work < turn_bytes; work += least_link_bytes) {
+    const auto next = dirty_.upper_bound(last_served_);
+    last_served_ = std::move(dirty_.extract(next == dirty_.end() ? dirty_.begin() : next).value());
+    if (const auto to = watchers_.find(last_served_); to != watchers_.end()) {
+      const auto before = to->second.sent_bytes;
+      send_records(last_served_, to->second);
+      work += to->second.sent_bytes - before;
+    }
+  }
+  if (!dirty_.empty() && !std::exchange(flush_pending_, true))
+    runtime::send_after_sockets(this, flush_atom_v);
   ask_small_slots();
   ask_next_slot();
 }
@@ -329,7 +341,7 @@ void store_node::on_writable(const std::string& client) {
     to->second.sent_bytes = 0;
     to->second.full_since.reset();
     dirty_.insert(client);
-    flush_streams();
+    flush_later();
   }
 }
 

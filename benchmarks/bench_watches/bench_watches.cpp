@@ -1,8 +1,8 @@
 // What watches cost a store node: memory for as many keys, each watched for itself; and messages, bytes and processor
 // time where every edge watches the digests of all VNF classes, which change once a second.
 //
-// A real store node in this process, its disks in memory, behind the transport's frames. Who watches counts what
-// comes, and all has to; that has a thread of its own, whose time is not the node's.
+// A real store node in this process, its disks in memory, behind the transport's frames. Each edge has a connection of
+// its own. Who watches counts what comes, and all has to; that is one thread for all, whose time is not the node's.
 
 #include "actors/store/actor_store.hpp"
 #include "actors/store/frames.hpp"
@@ -60,7 +60,7 @@ std::uint64_t memory_in_use() {
 }
 
 struct tally {
-  std::atomic<std::uint64_t> frames{0}, bytes{0}, marks{0};
+  std::atomic<std::uint64_t> frames{0}, bytes{0};
   /// Told to all watches together: what they begin with, and changes.
   std::atomic<std::uint64_t> rows{0};
   /// Of processor time of the thread that reads them.
@@ -74,13 +74,13 @@ struct tally {
 };
 
 /// Opens watches at the node with its first tick, and counts what it is told. Unlike a store_client it does not ask
-/// again for what was lost.
+/// again for what was lost. The watches, numbered from 1, are dealt out to the edges in turn.
 class watchers final : public runtime::observed_actor {
 public:
-  watchers(caf::actor_config& config, runtime::transport transport, std::vector<store::watch_request> wanted,
+  watchers(caf::actor_config& config, std::vector<runtime::transport> edges, std::vector<store::watch_request> wanted,
            tally& told, std::promise<void>& opened)
-      : runtime::observed_actor{config, "watchers", "watchers"},
-        transport_{std::move(transport)}, wanted_{std::move(wanted)}, told_{told}, opened_{opened} {}
+      : runtime::observed_actor{config, "watchers", "watchers"}, edges_{std::move(edges)}, wanted_{std::move(wanted)},
+        told_{told}, opened_{opened} {}
 
   caf::behavior make_behavior() override {
     return {
@@ -94,13 +94,15 @@ public:
   }
 
 private:
+  [[nodiscard]] const runtime::transport& edge_of(store::subscription_id watch) const {
+    return edges_[(watch - 1) % edges_.size()];
+  }
+
   void count(const runtime::wire_message& message) {
     ++told_.frames;
     told_.bytes += message.view().size();
-    if (static_cast<store::frame_kind>(message.kind) == store::frame_kind::watch_progress) {
-      ++told_.marks;
+    if (static_cast<store::frame_kind>(message.kind) == store::frame_kind::watch_progress)
       return;
-    }
     told_.rows += rows_of(message);
     told_.seconds = processor_seconds(CLOCK_THREAD_CPUTIME_ID);
   }
@@ -117,7 +119,7 @@ private:
     const auto rows = static_cast<std::uint64_t>(
         std::ranges::count_if(events->records, [](const auto& each) { return !each.entry.key.empty(); }));
     if (events->records.back().what == store::watch_record::kind::snapshot_entry) {
-      runtime::cast(this, transport_, {"s1", std::string{store_node_name}},
+      runtime::cast(this, edge_of(events->subscription), {"s1", std::string{store_node_name}},
                     frame(store::frame_kind::watch_taken, store::watch_cancel{events->subscription}));
       return rows;
     }
@@ -132,7 +134,7 @@ private:
   }
 
   void open(const store::watch_request& one) {
-    runtime::request(this, transport_, {"s1", std::string{store_node_name}},
+    runtime::request(this, edge_of(one.subscription), {"s1", std::string{store_node_name}},
                      frame(store::frame_kind::watch_request, one), patience)
         .then(
             [this](const runtime::wire_message& reply) {
@@ -145,7 +147,7 @@ private:
             [](const caf::error& fault) { throw std::runtime_error{runtime::describe(fault)}; });
   }
 
-  runtime::transport transport_;
+  std::vector<runtime::transport> edges_;
   std::vector<store::watch_request> wanted_;
   tally& told_;
   std::promise<void>& opened_;
@@ -204,7 +206,6 @@ public:
     add(at, store_client_name, system_.spawn<store_client>(client, at));
     writer_ = system_.spawn<writer>(actors_.back());
     actors_.push_back(writer_);
-    edges_ = join("edges");
   }
   ~cluster() {
     for (const auto& each : joined_)
@@ -231,9 +232,15 @@ public:
     caf::anon_send(writer_, std::move(wanted));
     await(done);
   }
-  void watch(std::vector<store::watch_request> wanted) {
+  void watch(std::vector<store::watch_request> wanted, std::size_t edge_count) {
+    std::vector<runtime::transport> edges;
+    edges.reserve(edge_count);
+    while (edges.size() < edge_count)
+      edges.push_back(join("e" + std::to_string(edges.size())));
     std::promise<void> opened;
-    add(edges_, store_client_name, system_.spawn<watchers, caf::detached>(edges_, std::move(wanted), told, opened));
+    actors_.push_back(system_.spawn<watchers, caf::detached>(edges, std::move(wanted), told, opened));
+    for (const auto& each : edges)
+      each.directory->add(std::string{store_client_name}, actors_.back());
     caf::anon_send(actors_.back(), runtime::tick_atom_v); // not before it has its name: rows sent to none are lost
     await(opened);
   }
@@ -263,7 +270,6 @@ private:
       std::make_shared<const store::hash_ring>(*store::hash_ring::make({{"s1"}}, slots));
   std::vector<runtime::transport> joined_;
   std::vector<caf::actor> actors_;
-  runtime::transport edges_;
   caf::actor writer_;
 };
 
@@ -277,7 +283,7 @@ nlohmann::json watched_keys(std::size_t keys) {
     wanted.push_back({row + 1, table::user, key, {}, {store::slot_of(table::user, key, slots)}});
   }
   const auto before = memory_in_use();
-  it.watch(std::move(wanted));
+  it.watch(std::move(wanted), 1);
   it.told.await_rows(keys);
   const auto after = memory_in_use();
   const auto told = it.told.frames.load();
@@ -301,7 +307,7 @@ nlohmann::json watched_digests(std::size_t edges, std::size_t digests, std::size
   std::vector<store::watch_request> wanted;
   for (std::size_t edge = 0; edge < edges; ++edge)
     wanted.push_back({edge + 1, table::digests, "", {}, all});
-  it.watch(std::move(wanted));
+  it.watch(std::move(wanted), edges);
   it.told.await_rows(edges * digests); // what the edges begin with is no part of what follows
   const auto frames = it.told.frames.load(), bytes = it.told.bytes.load();
   const auto used = processor_seconds() - it.told.seconds;
