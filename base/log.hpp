@@ -11,6 +11,11 @@
 #include <string_view>
 #include <vector>
 
+// fmt 9 has every file that logs compile all of its formatting again: 7 % of the code of a sanitizer's build.
+#if FMT_VERSION / 10000 == 9
+extern template void fmt::detail::vformat_to(buffer<char>&, string_view, format_args, locale_ref);
+#endif
+
 namespace glocal {
 
 enum class log_format {

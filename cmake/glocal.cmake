@@ -13,11 +13,13 @@ if(GLOCAL_CCACHE)
 endif()
 
 # Most of a file's time goes into headers and the templates that its neighbours instantiate too, so a target's files are
-# compiled a dozen at a time. Names in their unnamed namespaces must therefore differ. The presets dev and tidy take each
-# file alone: an edit is built sooner, and a missing #include shows.
+# compiled a dozen at a time; two dozen where speed does not count, in tests and under sanitizers. Names in their unnamed
+# namespaces must therefore differ. The presets dev and tidy take each file alone: an edit is built sooner, and a missing
+# #include shows.
 option(GLOCAL_UNITY "Compile the files of a target together (a unity build)" ON)
 set(CMAKE_UNITY_BUILD ${GLOCAL_UNITY})
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 12)
+set(glocal_large_batch 24)
 # CMake includes them by absolute paths, which in __FILE__ would keep another clone from the cache.
 add_compile_options(-fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
 
@@ -30,6 +32,7 @@ add_compile_options(-march=x86-64-v2)
 # a sum kept so in memory waits for the store before it (the switch: 3 % slower).
 add_compile_options(-fno-tree-slp-vectorize)
 if(GLOCAL_SANITIZE)
+  set(CMAKE_UNITY_BUILD_BATCH_SIZE ${glocal_large_batch})
   add_compile_options(-fsanitize=${GLOCAL_SANITIZE} -fno-sanitize-recover=all)
   add_link_options(-fsanitize=${GLOCAL_SANITIZE})
   if(GLOCAL_SANITIZE STREQUAL thread)
@@ -70,6 +73,12 @@ function(glocal_cluster_tests)
   set_tests_properties(${arg_UNPARSED_ARGUMENTS} PROPERTIES LABELS system TIMEOUT 300 PROCESSORS ${share} COST ${arg_SECONDS})
 endfunction()
 
+# A test's own files take half the time to compile with -Og (a dozen of store_test: 50 s instead of 98). The libraries that
+# it tests stay as they are shipped. At that level GCC sees values as uninitialised that are not.
+add_library(glocal_test_flags INTERFACE)
+target_link_libraries(glocal_test_flags INTERFACE glocal_flags)
+target_compile_options(glocal_test_flags INTERFACE -Og -Wno-maybe-uninitialized)
+
 # glocal_test(NAME SOURCES a_test.cpp ... [LINKS lib ...] [LABEL unit|netns] [THREADS cases] [SECONDS n]): one Catch2
 # program, one ctest entry. Unit programs are what AddressSanitizer's build runs: target glocal_unit_tests builds them all.
 # ThreadSanitizer's runs the cases that THREADS names, as Catch2 does ("*", "[threads]"): glocal_thread_tests, label threads.
@@ -81,8 +90,8 @@ function(glocal_test name)
     set(arg_LABEL unit)
   endif()
   add_executable(${name} ${arg_SOURCES})
-  target_link_libraries(${name} PRIVATE ${arg_LINKS} glocal_test_main glocal_flags)
-  set_target_properties(${name} PROPERTIES UNITY_BUILD ${GLOCAL_UNITY})
+  target_link_libraries(${name} PRIVATE ${arg_LINKS} glocal_test_main glocal_test_flags)
+  set_target_properties(${name} PROPERTIES UNITY_BUILD ${GLOCAL_UNITY} UNITY_BUILD_BATCH_SIZE ${glocal_large_batch})
   if(arg_THREADS AND GLOCAL_SANITIZE STREQUAL thread)
     add_test(NAME ${name} COMMAND ${name} --warn NoTests ${arg_THREADS})
     add_dependencies(glocal_thread_tests ${name})

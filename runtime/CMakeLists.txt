@@ -1,9 +1,9 @@
-# One precompiled <caf/all.hpp> for all libraries above: `target_precompile_headers(X REUSE_FROM glocal_caf_pch)` in a
-# target that links glocal_runtime. It saves 3 s a file.
+# CAF, spdlog and the large standard headers, precompiled once for all above: `target_precompile_headers(X REUSE_FROM
+# glocal_caf_pch)` in a target that links glocal_runtime. It saves some 10 s for each batch of files.
 glocal_library(glocal_caf_pch
   SOURCES caf_pch.cpp
   LINKS glocal_base glocal_schema CAF::core)
-target_precompile_headers(glocal_caf_pch PRIVATE <caf/all.hpp>)
+target_precompile_headers(glocal_caf_pch PRIVATE <caf/all.hpp> <spdlog/spdlog.h> <filesystem> <fstream> <future> <random>)
 
 # TLS as a filter on byte streams: no actors, so that the command line can use it without them.
 glocal_library(glocal_tls

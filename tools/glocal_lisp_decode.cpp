@@ -43,7 +43,7 @@ public:
     if (format_ == output::json)
       std::cout << (first_ ? "\n" : ",\n") << packet.dump();
     else
-      std::cout << (first_ ? "" : "\n") << packet_text(packet);
+      std::cout << (first_ ? "" : "\n") << lisp_packet_text(packet);
     first_ = false;
     std::cout.flush();
   }

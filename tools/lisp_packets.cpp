@@ -179,7 +179,7 @@ json packet_describer::describe(const captured_packet& packet) {
   return out;
 }
 
-std::string packet_text(const json& packet) {
+std::string lisp_packet_text(const json& packet) {
   std::string out;
   if (packet.contains("number"))
     out = "#" + std::to_string(packet["number"].get<std::size_t>()) + "  " + packet["time"].get<std::string>() + "  " +

@@ -59,7 +59,7 @@ private:
 };
 
 /// One packet for people: a line that says what it is, then its fields.
-[[nodiscard]] std::string packet_text(const nlohmann::ordered_json& packet);
+[[nodiscard]] std::string lisp_packet_text(const nlohmann::ordered_json& packet);
 [[nodiscard]] nlohmann::ordered_json to_json(const packet_counts& counts);
 /// `13 packets: 9 control messages (Map-Request 2, ...), 4 data, 1 malformed`
 [[nodiscard]] std::string summary_text(const packet_counts& counts);

@@ -20,7 +20,7 @@ void require(bool holds) {
 }
 
 void show(const nlohmann::ordered_json& packet) {
-  require(packet.is_null() || (!packet_text(packet).empty() && !packet.dump().empty()));
+  require(packet.is_null() || (!lisp_packet_text(packet).empty() && !packet.dump().empty()));
 }
 
 } // namespace

@@ -41,27 +41,27 @@ const bytes& registration() {
 TEST_CASE("a control packet is shown with its time, its ends and every field") {
   packet_describer describer{{{std::nullopt, "password"}}};
   const auto shown = describer.describe(captured(from_peer(4342, 4342).payload(registration()).build()));
-  CHECK(packet_text(shown) == "#1  2023-11-14T22:13:20.000042Z  10.0.3.2:4342 > 10.0.2.2:4342  Map-Register\n"
-                              "  flags: want-map-notify\n"
-                              "  nonce: 0xf1fa0a6f1e0b7ae1\n"
-                              "  authentication:\n"
-                              "    key id: 0\n"
-                              "    algorithm: HMAC-SHA-1-96\n"
-                              "    data: de68dc607c69656c64383f4ab122163aef1b0ef2\n"
-                              "    verdict: good\n"
-                              "  records 1:\n"
-                              "    eid: 192.168.1.0/24\n"
-                              "    ttl minutes: 10\n"
-                              "    action: no-action\n"
-                              "    authoritative: yes\n"
-                              "    map version: 0\n"
-                              "    locators 1:\n"
-                              "      rloc: 10.0.3.2\n"
-                              "      priority: 1\n"
-                              "      weight: 100\n"
-                              "      multicast priority: 255\n"
-                              "      multicast weight: 0\n"
-                              "      flags: local, reachable\n");
+  CHECK(lisp_packet_text(shown) == "#1  2023-11-14T22:13:20.000042Z  10.0.3.2:4342 > 10.0.2.2:4342  Map-Register\n"
+                                   "  flags: want-map-notify\n"
+                                   "  nonce: 0xf1fa0a6f1e0b7ae1\n"
+                                   "  authentication:\n"
+                                   "    key id: 0\n"
+                                   "    algorithm: HMAC-SHA-1-96\n"
+                                   "    data: de68dc607c69656c64383f4ab122163aef1b0ef2\n"
+                                   "    verdict: good\n"
+                                   "  records 1:\n"
+                                   "    eid: 192.168.1.0/24\n"
+                                   "    ttl minutes: 10\n"
+                                   "    action: no-action\n"
+                                   "    authoritative: yes\n"
+                                   "    map version: 0\n"
+                                   "    locators 1:\n"
+                                   "      rloc: 10.0.3.2\n"
+                                   "      priority: 1\n"
+                                   "      weight: 100\n"
+                                   "      multicast priority: 255\n"
+                                   "      multicast weight: 0\n"
+                                   "      flags: local, reachable\n");
   CHECK(summary_text(describer.counts()) ==
         "1 packet: 1 control message, 0 data messages (Map-Register 1); authentication: good 1\n");
 }
@@ -100,7 +100,7 @@ TEST_CASE("what an encapsulated message carries is shown inside it") {
     const auto shown = describer.describe_control(lisp::encode(message).value());
     REQUIRE(shown.contains("message"));
     CHECK(shown["message"].contains("message") == std::holds_alternative<lisp::encapsulated_message>(message));
-    CHECK_FALSE(packet_text(shown).empty());
+    CHECK_FALSE(lisp_packet_text(shown).empty());
   }
   CHECK(describer.counts().malformed == 0);
 }

@@ -12,3 +12,4 @@ glocal_test(actors_edge_test
 glocal_test(edge_actors_test
   SOURCES driver_calls_test.cpp edge_actors_test.cpp edge_eids_test.cpp edge_restart_test.cpp edge_rows_test.cpp edge_life_test.cpp edge_links_test.cpp edge_policy_test.cpp edge_rewriting_test.cpp edge_trace_test.cpp edge_xtr_test.cpp rule_compiler_test.cpp vnf_monitor_test.cpp edge_races_test.cpp edge_thin_link_test.cpp
   LINKS glocal_actors_edge glocal_actors_mano)
+target_precompile_headers(edge_actors_test REUSE_FROM glocal_caf_pch)

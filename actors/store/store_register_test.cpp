@@ -171,7 +171,7 @@ private:
 } // namespace
 
 TEST_CASE("the node of an embedded register gets new disks, and no row is lost") {
-  const auto [nodes, copies] = GENERATE(table<int, std::size_t>({{3, 3}, {2, 2}, {5, 3}}));
+  const auto [nodes, copies] = GENERATE(Catch::Generators::table<int, std::size_t>({{3, 3}, {2, 2}, {5, 3}}));
   const bool others_restart = GENERATE(false, true);
   INFO(copies << " copies on " << nodes << " nodes; the others restart: " << others_restart);
   registered_cluster cluster{{nodes, copies}};
@@ -300,7 +300,7 @@ TEST_CASE("who has seen a change that only the node which is given up had, takes
 }
 
 TEST_CASE("an embedded register does not move where that could lose rows, or would stop all slots") {
-  const auto [copies, why] = GENERATE(table<std::size_t, std::string>(
+  const auto [copies, why] = GENERATE(Catch::Generators::table<std::size_t, std::string>(
       {{3, "start s3"}, {3, "start s3, or take"}, {1, "the only copies of its slots"}}));
   registered_cluster cluster{{5, copies}};
   if (why == "start s3") {

@@ -11,7 +11,7 @@ namespace glocal::dataplane {
 namespace {
 
 /// A leaf that grows beyond so many rules is divided: four lines, and copying it still costs less than finding it.
-constexpr std::size_t longest_leaf = 8;
+constexpr std::size_t longest_grown_leaf = 8;
 
 std::uint16_t class_of(std::uint64_t payload_word) noexcept {
   return static_cast<std::uint16_t>(payload_word >> payload::class_shift);
@@ -114,10 +114,10 @@ auto forest_editor<Words>::edit_leaf(std::uint64_t* at, const slot& rule, change
   const auto [first, count] = rules_of_leaf<Words>(forest_.arena.data(), word);
   const auto* old = reinterpret_cast<const slot*>(forest_.arena.data()) + first;
   // Room, not rules: clearing it took a tenth of all this.
-  alignas(slot) std::array<std::byte, (longest_leaf + 1) * sizeof(slot)> few;
+  alignas(slot) std::array<std::byte, (longest_grown_leaf + 1) * sizeof(slot)> few;
   std::vector<slot> many;
   auto* rules = reinterpret_cast<slot*>(few.data());
-  if (count + 1 > longest_leaf + 1) {
+  if (count + 1 > longest_grown_leaf + 1) {
     many.resize(count + 1);
     rules = many.data();
   }
@@ -166,7 +166,7 @@ auto forest_editor<Words>::put_leaf(std::uint64_t* at, std::span<const slot> rul
     std::memcpy(forest_.arena.slot(first + 1), rules.data(), rules.size_bytes());
     word = entry::marked(first, *mark_shape, best);
     got = {marked_lines<Words>(count), 1};
-  } else if (count > longest_leaf) {
+  } else if (count > longest_grown_leaf) {
     auto options = forest_.options;
     options.max_copies = std::min(options.max_copies, 1.5);
     options.split_length = 0;

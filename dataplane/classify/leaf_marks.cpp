@@ -9,7 +9,7 @@ namespace {
 
 constexpr unsigned mark_bits = 8;
 /// Shapes of marks that a leaf may add to, and those that it tries first: the ones that served last.
-constexpr std::size_t max_mark_shapes = 1024, tried_shapes = 24;
+constexpr std::size_t max_mark_shapes = 1024, tried_mark_shapes = 24;
 
 /// What tells two rules apart, for each pair that something does.
 template <std::size_t Words>
@@ -126,7 +126,7 @@ std::optional<std::uint32_t> choose_marks(std::span<const packed_words<Words>> s
   auto& known = shapes.of_marks();
   const auto enough = pairs.size() - pairs.size() / 10;
   std::size_t best = 0, best_at = 0;
-  for (std::size_t i = 0; i < std::min(known.size(), tried_shapes); ++i) {
+  for (std::size_t i = 0; i < std::min(known.size(), tried_mark_shapes); ++i) {
     const auto apart = told_apart<Words>(pairs, shapes[known[i]]);
     if (apart > best) {
       best = apart;

@@ -12,7 +12,7 @@ namespace {
 /// cache holds.
 constexpr std::size_t steps_ahead = 32;
 
-change_error::code code_of(forest_error error) noexcept {
+change_error::code change_code_of(forest_error error) noexcept {
   switch (error) {
   case forest_error::out_of_memory: return change_error::code::out_of_memory;
   case forest_error::too_many_shapes: return change_error::code::too_many_shapes;
@@ -195,7 +195,7 @@ std::optional<change_error::code> rule_table::insert(const rule& of, const packe
     return {};
   }
   take_out(packed, taken);
-  return code_of(*failure);
+  return change_code_of(*failure);
 }
 
 std::optional<change_error::code> rule_table::prepare(const rule_change& change, unsigned hidden, step& out) {

@@ -5,6 +5,7 @@ glocal_library(glocal_lisp
     map_request.cpp mapping_record.cpp message.cpp negative.cpp peer_profile.cpp simple_message.cpp
   LINKS glocal_wire)
 target_link_libraries(glocal_lisp PRIVATE OpenSSL::Crypto)
+set_target_properties(glocal_lisp PROPERTIES UNITY_BUILD OFF) # each message has its own bit_s, bit_p, ...
 
 glocal_library(glocal_lisp_testing
   SOURCES testing/captured_messages.cpp testing/sample_messages.cpp testing/simple_agreement.cpp

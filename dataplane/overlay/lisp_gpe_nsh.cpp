@@ -133,12 +133,12 @@ public:
   }
 };
 
-constexpr lisp_gpe_nsh_format format;
+constexpr lisp_gpe_nsh_format gpe_nsh_format;
 
 } // namespace
 
 const encapsulation& lisp_gpe_nsh() noexcept {
-  return format;
+  return gpe_nsh_format;
 }
 
 } // namespace glocal::dataplane

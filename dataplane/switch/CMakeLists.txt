@@ -5,9 +5,6 @@ glocal_library(glocal_switch
     eid_editor.cpp eid_file.cpp eid_table.cpp flow_file.cpp flow_program.cpp flow_table.cpp lcore_channel.cpp lcore_group.cpp lcore_share.cpp neighbour_table.cpp path_program.cpp port_table.cpp
     probe_frame.cpp rss.cpp tracer.cpp tunnel_table.cpp vlan_ports.cpp
   LINKS glocal_exact_match glocal_classify glocal_overlay glocal_wire glocal_base)
-if(GLOCAL_SANITIZE) # where its speed does not count
-  set_target_properties(glocal_switch PROPERTIES UNITY_BUILD ${GLOCAL_UNITY})
-endif()
 
 glocal_library(glocal_switch_testing
   SOURCES testing/bench.cpp

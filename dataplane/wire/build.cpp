@@ -7,12 +7,6 @@ namespace {
 
 constexpr std::size_t mac_bytes = 6;
 
-mac_address mac_at(const std::byte* at) noexcept {
-  mac_address out;
-  std::memcpy(out.octets.data(), at, mac_bytes);
-  return out;
-}
-
 /// Writes one of the words the IPv4 header checksum covers.
 void replace_ipv4_word(std::byte* ip, std::size_t offset, std::uint16_t after) noexcept {
   const auto before = load_be16(ip + offset);

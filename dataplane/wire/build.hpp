@@ -7,7 +7,16 @@
 #include "dataplane/wire/packet.hpp"
 #include "dataplane/wire/parse.hpp"
 
+#include <cstring>
+
 namespace glocal::dataplane {
+
+/// The six bytes from `at` on.
+[[nodiscard]] inline mac_address mac_at(const std::byte* at) noexcept {
+  mac_address out;
+  std::memcpy(out.octets.data(), at, out.octets.size());
+  return out;
+}
 
 /// Ethernet II header, 14 bytes.
 void write_ethernet(std::byte* at, const mac_address& destination, const mac_address& source,

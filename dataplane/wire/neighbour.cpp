@@ -1,5 +1,6 @@
 #include "dataplane/wire/neighbour.hpp"
 
+#include "dataplane/wire/build.hpp"
 #include "dataplane/wire/checksum.hpp"
 
 namespace glocal::dataplane {
@@ -24,12 +25,6 @@ ip_address v4_at(const std::byte* at) noexcept {
 
 ip_address v6_at(const std::byte* at) noexcept {
   ip_address out{{}, ip_family::v6};
-  std::memcpy(out.octets.data(), at, out.octets.size());
-  return out;
-}
-
-mac_address mac_at(const std::byte* at) noexcept {
-  mac_address out;
   std::memcpy(out.octets.data(), at, out.octets.size());
   return out;
 }

@@ -11,9 +11,6 @@ glocal_test(daemon_test
   SOURCES actor_trace_test.cpp event_streams_test.cpp http_api_test.cpp https_api_test.cpp metrics_test.cpp packet_trace_test.cpp
           store_caller_test.cpp store_requests_test.cpp
   LINKS glocal_daemon glocal_launcher)
+target_precompile_headers(daemon_test REUSE_FROM glocal_caf_pch)
 target_compile_definitions(daemon_test PRIVATE GLOCAL_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
-# Under the sanitizers g++ 12 sees an uninitialised member inside <regex> that is none.
-set_source_files_properties(metrics_test.cpp PROPERTIES COMPILE_OPTIONS -Wno-maybe-uninitialized)
-# And in release one inside std::optional.
-set_source_files_properties(store_requests_test.cpp PROPERTIES COMPILE_OPTIONS -Wno-maybe-uninitialized)
 glocal_fuzzer(store_requests_fuzz SOURCES store_requests_fuzz.cpp LINKS glocal_daemon)

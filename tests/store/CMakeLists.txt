@@ -14,6 +14,7 @@ glocal_test(store_processes_test
   LABEL system
   SOURCES store_processes_test.cpp
   LINKS glocal_store_workload)
+target_precompile_headers(store_processes_test REUSE_FROM glocal_caf_pch)
 target_compile_definitions(store_processes_test PRIVATE GLOCALD="$<TARGET_FILE:glocald>")
 add_dependencies(store_processes_test glocald)
 glocal_cluster_tests(store_processes_test SECONDS 40)
@@ -25,6 +26,7 @@ glocal_test(store_damage_test
   LABEL system
   SOURCES store_damage_test.cpp
   LINKS glocal_store_workload RocksDB::rocksdb)
+target_precompile_headers(store_damage_test REUSE_FROM glocal_caf_pch)
 target_compile_definitions(store_damage_test PRIVATE
   GLOCALD="$<TARGET_FILE:glocald>" FAILING_DISK="$<TARGET_FILE:glocal_failing_disk>")
 add_dependencies(store_damage_test glocald glocal_failing_disk)

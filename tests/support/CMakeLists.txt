@@ -1,5 +1,6 @@
 # What every test program links: Catch2's main, compiled once, and the main of the fuzzers.
 add_library(glocal_test_main STATIC test_main.cpp)
+target_link_libraries(glocal_test_main PRIVATE glocal_test_flags)
 
 # Other processes and their ports, for tests and benchmarks.
 add_library(glocal_child_process STATIC child_process.cpp held_port.cpp)
