@@ -97,8 +97,10 @@ std::vector<std::uint32_t> catalogue::versions(const std::string& key) const {
     std::from_chars(digits, at->first.data() + at->first.size(), version);
     out.push_back(version);
   }
-  // The present one is the next after those that are kept.
-  if (row(key) != nullptr)
+  // The present one is the next after those that are kept, unless it is the last of them: a change that kept it failed.
+  const auto* present = row(key);
+  const auto* last_kept = out.empty() ? nullptr : row(keys::former(key, out.back()));
+  if (present != nullptr && (last_kept == nullptr || last_kept->value != present->value))
     out.push_back(out.empty() ? 1 : out.back() + 1);
   return out;
 }
@@ -182,6 +184,8 @@ std::vector<store::batch> writes_of(const descriptor_change& change, const catal
   const auto* present = now.row(change.key);
   if (present != nullptr)
     out.push_back({store::put_op{table, keys::former(change.key, change.from), present->value, 0}});
+  else if (change.value == now.at_version(change.key, change.to - 1)) // it comes back, and would have its old number
+    out.push_back({store::put_op{table, keys::former(change.key, change.to), change.value, 0}});
   auto& last = out.emplace_back();
   if (change.from > kept_versions)
     last.push_back(store::erase_op{table, keys::former(change.key, change.from - kept_versions), std::nullopt});

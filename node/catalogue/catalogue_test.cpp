@@ -30,10 +30,13 @@ struct shelf {
     instances.push_back(
         {store::table::instances, name, model::encode(model::vnf_instance{name, vnf_class, "dc1", {}}), 1});
   }
-  void write(const std::vector<descriptor_change>& changes) {
+  /// @param steps that succeed.
+  void write(const std::vector<descriptor_change>& changes, std::size_t steps = ~std::size_t{0}) {
     const auto before = now();
     for (const auto& change : changes)
-      for (const auto& step : writes_of(change, before))
+      for (const auto& step : writes_of(change, before)) {
+        if (steps-- == 0)
+          return;
         for (const auto& operation : step)
           if (const auto* put = std::get_if<store::put_op>(&operation))
             rows[put->key] = {put->table, put->key, put->value, ++revision};
@@ -43,6 +46,7 @@ struct shelf {
             rows[set->key] = {set->table, set->key, set->value, ++revision};
           } else
             rows.erase(std::get<store::erase_op>(operation).key);
+      }
   }
   std::vector<descriptor_change> apply(const std::string& text) {
     auto changes = changes_of(text, "it.yaml", cluster, now());
@@ -101,6 +105,23 @@ TEST_CASE("a removed service comes back with a version of its own") {
   const auto back = it.apply(to_yaml(*model::decode<model::service>(it.now().at_version("service/web", 1))));
   REQUIRE(back.size() == 1);
   CHECK(back[0].to == 2);
+  CHECK(it.now().versions("service/web") == std::vector<std::uint32_t>{1, 2});
+  CHECK(it.apply(web + "    priority: 7\n").at(0).to == 3);
+}
+
+TEST_CASE("a change that fails after its first write makes no version") {
+  shelf it;
+  it.add_instance("1", "firewall");
+  it.apply(firewall + web);
+  it.apply(web + "    priority: 7\n");
+  const auto third = web + "    priority: 8\n";
+  if (const bool is_removal = GENERATE(false, true); is_removal)
+    it.write({removal_of("service/web", it.now()).value()}, 1);
+  else
+    it.write(changes_of(third, "it.yaml", it.cluster, it.now()).value(), 1);
+  CHECK(it.now().versions("service/web") == std::vector<std::uint32_t>{1, 2});
+  CHECK(it.apply(third).at(0).to == 3);
+  CHECK(model::decode<model::service>(it.now().at_version("service/web", 2))->priority == 7);
 }
 
 TEST_CASE("former versions are kept within a bound") {
