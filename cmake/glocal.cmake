@@ -74,11 +74,10 @@ function(glocal_cluster_tests)
 endfunction()
 
 # A test's own files take half the time to compile with -Og (a dozen of store_test: 50 s instead of 98). The libraries that
-# it tests keep their flags, though of a template that both have the linker takes the test's. In tests GCC 12 has seen
-# values as uninitialised that are not, inside <regex> and std::optional.
+# it tests keep their flags, though of a template that both have the linker takes the test's.
 add_library(glocal_test_flags INTERFACE)
 target_link_libraries(glocal_test_flags INTERFACE glocal_flags)
-target_compile_options(glocal_test_flags INTERFACE -Og -Wno-maybe-uninitialized)
+target_compile_options(glocal_test_flags INTERFACE -Og)
 
 # glocal_test(NAME SOURCES a_test.cpp ... [LINKS lib ...] [LABEL unit|netns] [THREADS cases] [SECONDS n]): one Catch2
 # program, one ctest entry. Unit programs are what AddressSanitizer's build runs: target glocal_unit_tests builds them all.

@@ -13,4 +13,6 @@ glocal_test(daemon_test
   LINKS glocal_daemon glocal_launcher)
 target_precompile_headers(daemon_test REUSE_FROM glocal_caf_pch)
 target_compile_definitions(daemon_test PRIVATE GLOCAL_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
+# GCC 12 sees values as uninitialised that are not, inside <regex> and std::optional.
+set_source_files_properties(metrics_test.cpp store_requests_test.cpp PROPERTIES COMPILE_OPTIONS -Wno-maybe-uninitialized)
 glocal_fuzzer(store_requests_fuzz SOURCES store_requests_fuzz.cpp LINKS glocal_daemon)
