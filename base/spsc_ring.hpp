@@ -34,12 +34,12 @@ public:
   }
 
   /// Where the next element will be, for who writes it in place and then calls push_next(); nullptr when full. What is
-  /// there is what it was when it was popped. Producer only.
-  [[nodiscard]] T* next() noexcept {
+  /// there is what it was when it was popped. Producer only. @param spared places that are to stay free behind it.
+  [[nodiscard]] T* next(std::size_t spared = 0) noexcept {
     const auto tail = tail_.load(std::memory_order_relaxed);
-    if (tail - cached_head_ > mask_) {
+    if (tail - cached_head_ + spared > mask_) {
       cached_head_ = head_.load(std::memory_order_acquire);
-      if (tail - cached_head_ > mask_)
+      if (tail - cached_head_ + spared > mask_)
         return nullptr;
     }
     return &slots_[tail & mask_];

@@ -151,7 +151,8 @@ bool edge_switch::gives_way(std::uint32_t index, const install_flow& order) noex
 
 /// Its row is in the store, and would stay there.
 void edge_switch::tell_not_begun(const install_flow& order) noexcept {
-  if (order.owner && flows_.find_connection(order.tenant, order.forward) == none && !border_.emit(never_begun(order)))
+  if (order.owner && flows_.find_connection(order.tenant, order.forward) == none &&
+      !border_.emit_at_once(never_begun(order)))
     counters_.events_lost.add();
 }
 

@@ -82,6 +82,19 @@ TEST_CASE("an end that finds no room in the ring is told later") {
   CHECK(it.channel.statistics().flows_now.value() == 0);
 }
 
+TEST_CASE("flows that can't begin are told of behind a full ring, since their rows would stay") {
+  constexpr std::uint16_t orders = 64;
+  edge it{bench::small(), {.commands = orders, .events = 2}};
+  it.receive_burst(host, {request(101).build(), request(102).build()});
+  for (std::uint16_t port = 1; port <= orders; ++port) // of a path that the switch does not have
+    it.order(install_flow{.forward = parsed(request(port).build()).tuple, .path = path, .owner = true});
+  it.receive(host, request(103).build());
+  CHECK(it.new_drops() == "packet_in_ring_full 1");
+  const auto told = it.events();
+  REQUIRE(told.size() == 2 + orders);
+  CHECK(std::get<flow_removed>(told.back()).forward.source_port == orders);
+}
+
 TEST_CASE("the agent ends a flow, a path and a port") {
   edge it;
   const auto install = [&](std::uint16_t port) {

@@ -52,19 +52,25 @@ public:
   [[nodiscard]] command* peek(std::size_t ahead) noexcept { return commands_.peek(ahead); }
   void retire() noexcept;
   /// For events that can wait: they leave half of the room to those that can't.
-  [[nodiscard]] bool has_room_to_spare() const noexcept { return events_.size() < events_.capacity() / 2; }
-  [[nodiscard]] bool can_emit() const noexcept { return events_.size() < events_.capacity(); }
+  [[nodiscard]] bool has_room_to_spare() const noexcept { return events_.size() < most_events_ / 2; }
+  [[nodiscard]] bool can_emit() const noexcept { return events_.size() < most_events_; }
   /// False when the agent is too far behind.
   [[nodiscard]] bool emit(const event& news) noexcept {
     has_news_ = true;
+    return next_event() != nullptr && events_.push(event{news});
+  }
+  /// What the switch has nowhere to keep until there is room. Beyond all other events there is room for one such of
+  /// each command that may wait.
+  [[nodiscard]] bool emit_at_once(const event& news) noexcept {
+    has_news_ = true;
     return events_.push(event{news});
   }
-  /// The same for an event that is written where the agent will read it, with `write(Event&)`: to copy what was just
+  /// As emit(), for an event that is written where the agent will read it, with `write(Event&)`: to copy what was just
   /// written waits for it.
   template <class Event, class Write>
   [[nodiscard]] bool emit(Write&& write) noexcept {
     has_news_ = true;
-    auto* slot = events_.next();
+    auto* slot = next_event();
     if (slot == nullptr)
       return false;
     write(slot->emplace<Event>());
@@ -88,10 +94,12 @@ public:
   [[nodiscard]] counters& mutable_counters() noexcept { return counters_; }
 
 private:
+  [[nodiscard]] event* next_event() noexcept { return events_.next(events_.capacity() - most_events_); }
   void reclaim() noexcept;
   void tell_agent() noexcept;
 
   spsc_ring<command> commands_, retired_;
+  const std::size_t most_events_;
   spsc_ring<event> events_;
   spsc_ring<trace_record> traces_;
   /// The lcore's: it has emitted something since it last looked whether the agent sleeps.
