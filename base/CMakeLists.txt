@@ -5,6 +5,6 @@ glocal_library(glocal_base
 
 glocal_test(base_test
   THREADS "*"
-  SOURCES base64_test.cpp cpu_set_test.cpp hash_places_test.cpp histogram_test.cpp interned_test.cpp log_test.cpp memory_test.cpp net_test.cpp sha256_test.cpp spsc_ring_test.cpp
+  SOURCES base64_test.cpp cpu_set_test.cpp hash_parts_test.cpp hash_places_test.cpp histogram_test.cpp interned_test.cpp log_test.cpp memory_test.cpp net_test.cpp sha256_test.cpp spsc_ring_test.cpp
           thread_test.cpp
   LINKS glocal_base)

@@ -27,10 +27,9 @@ public:
   /// REQUIRES: `value` is neither there nor Value{}. Cost: constant on average; it doubles when it is between half and
   /// three quarters full.
   void insert(std::uint32_t hash, Value value) {
-    if (used_ >= room_)
+    if (is_full())
       grow(hash);
-    places_[place_of(hash, [](const Value&) { return false; })] = {hash, value};
-    ++used_;
+    put({hash, value});
   }
 
   /// REQUIRES: `value` is there, under `hash`.
@@ -47,7 +46,24 @@ public:
     --used_;
   }
 
+  /// Takes out the values whose hashes have `bit`, into a table of as many places. REQUIRES: there are places.
+  [[nodiscard]] hash_places split_off(std::uint32_t bit) {
+    hash_places halves[2];
+    for (auto& half : halves) {
+      half.places_.resize(places_.size());
+      half.room_ = room_;
+    }
+    for (const auto& each : places_)
+      if (each.value != Value{})
+        halves[(each.hash & bit) != 0].put(each);
+    *this = std::move(halves[0]);
+    return std::move(halves[1]);
+  }
+
   [[nodiscard]] std::size_t size() const noexcept { return used_; }
+  [[nodiscard]] std::size_t capacity() const noexcept { return places_.size(); }
+  /// The next insert() doubles it.
+  [[nodiscard]] bool is_full() const noexcept { return used_ >= room_; }
   /// In no order.
   template <class Visit>
   void for_each(Visit&& visit) const {
@@ -71,15 +87,20 @@ private:
       at = (at + 1) & mask;
     return at;
   }
+  void put(const place& added) {
+    places_[place_of(added.hash, [](const Value&) { return false; })] = added;
+    ++used_;
+  }
   /// Tables that share keys evenly, as a node's slots do, would all grow at the same moment: `chance` says when this
   /// one does again.
   void grow(std::uint32_t chance) {
     std::vector<place> smaller(places_.empty() ? 8 : places_.size() * 2);
     places_.swap(smaller);
     room_ = places_.size() / 2 + chance % (places_.size() / 4);
+    used_ = 0;
     for (const auto& each : smaller)
       if (each.value != Value{})
-        places_[place_of(each.hash, [](const Value&) { return false; })] = each;
+        put(each);
   }
 
   std::vector<place> places_;

@@ -11,7 +11,7 @@
 // Invariants: keys are unique; a row keeps its address until it is erased; each is in `order_` or in `fresh_`.
 // Not thread-safe, also not for readers: a scan sorts.
 
-#include "base/hash_places.hpp"
+#include "base/hash_parts.hpp"
 #include "store/shared_entry.hpp"
 
 #include <array>
@@ -103,7 +103,7 @@ private:
     return (*chunks_[number / std::tuple_size_v<chunk>])[number % std::tuple_size_v<chunk>];
   }
 
-  hash_places<const row*> places_;
+  hash_parts<const row*> places_;
   std::vector<std::unique_ptr<chunk>> chunks_;
   /// Rows that went, and how many there ever were.
   std::vector<row*> free_;
