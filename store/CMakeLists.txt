@@ -8,6 +8,7 @@ glocal_library(glocal_store
           rocksdb_engine.cpp rocksdb_engine_env.cpp rocksdb_engine_file.cpp rocksdb_engine_keys.cpp
           rocksdb_engine_merges.cpp rocksdb_engine_rows.cpp row_index.cpp segment_log.cpp shared_entry.cpp shared_watches.cpp
           slot_recovery.cpp slot_state.cpp slot_table.cpp slot_table_leases.cpp slot_table_memory.cpp types.cpp watch_hub.cpp watch_merge.cpp
+          direct_reader.cpp
   LINKS glocal_base glocal_schema RocksDB::rocksdb)
 
 glocal_test(store_test
@@ -16,7 +17,7 @@ glocal_test(store_test
           merge_pace_test.cpp packed_command_test.cpp page_builder_test.cpp placement_test.cpp read_cache_test.cpp register_generation_test.cpp
           replica_catch_up_test.cpp replica_codec_test.cpp replica_test.cpp rocksdb_engine_keys_test.cpp rocksdb_engine_merges_test.cpp
           segment_log_test.cpp shared_watches_test.cpp slot_recovery_test.cpp slot_state_test.cpp slot_table_test.cpp watch_merge_test.cpp
-          page_pace_test.cpp
+          page_pace_test.cpp direct_reader_test.cpp
   LINKS glocal_store)
 glocal_fuzzer(store_codec_fuzz SOURCES codec_fuzz.cpp LINKS glocal_store)
 glocal_fuzzer(segment_log_fuzz SOURCES segment_log_fuzz.cpp LINKS glocal_store)

@@ -16,10 +16,10 @@ namespace glocal::store {
 class merge_pace {
 public:
   using time_point = std::chrono::steady_clock::time_point;
-  /// A merge begins when so many files wait, and rests no more when so many do.
-  static constexpr std::size_t first_files = 14, urgent_files = 26;
+  /// Of waiting files, those that are being merged included: a merge begins, is late, and rests no more.
+  static constexpr std::size_t first_files = 14, late_files = 2 * first_files, urgent_files = 36;
   /// Of waiting files: from the first on RocksDB holds writes up, from the second on it takes none.
-  static constexpr std::size_t slowing_files = 40, stopping_files = 64;
+  static constexpr std::size_t slowing_files = 50, stopping_files = 74;
   static constexpr std::chrono::milliseconds rest{2};
   /// After a lookup.
   static constexpr std::chrono::seconds haste{10};
@@ -37,13 +37,16 @@ public:
     return now < hastes_until_.load(std::memory_order_relaxed);
   }
 
-  /// At least 0.1 ms, and twice as long for each two files more.
+  /// From 0.1 ms to 0.4 while the merge is in time, then twice as long for each two files more. When it doubled from
+  /// the start, a merge ended early and in a hurry.
   [[nodiscard]] std::chrono::nanoseconds work_between_rests(time_point now) noexcept {
     const auto files = files_.load(std::memory_order_relaxed);
     if (has_lookups(now) || files >= urgent_files)
       return restless;
-    const auto more = files > first_files ? files - first_files : 0;
-    return std::chrono::microseconds{50 * (2 + more % 2) << more / 2};
+    if (files < late_files)
+      return std::chrono::microseconds{100 + 300 * (std::max(files, first_files) - first_files) / first_files};
+    const auto more = files - late_files;
+    return std::chrono::microseconds{200 * (2 + more % 2) << more / 2};
   }
   /// Until it lets others have its processor: 30 us, and twice as long for each urgent file. Beside a thread that wants
   /// all of it, a merge gets 2 % with 30 us, 16 % with 240, and 40 % from 1 ms on (Linux 7.3); and RocksDB stops all

@@ -15,6 +15,7 @@ TEST_CASE("merges take a twentieth of a processor at first, more with each file 
   CHECK(work_with(merge_pace::first_files) == work_with(0));
   for (auto files = merge_pace::first_files; files < merge_pace::urgent_files; ++files)
     CHECK(work_with(files + 1) > work_with(files));
+  CHECK(work_with(merge_pace::late_files) == 4 * work_with(0));
   CHECK(work_with(merge_pace::urgent_files) == merge_pace::restless);
   CHECK(work_with(1000) == merge_pace::restless);
 }

@@ -1,6 +1,7 @@
 #include "store/rocksdb_engine_env.hpp"
 
 #include "base/descriptor.hpp"
+#include "store/direct_reader.hpp"
 
 #include <rocksdb/env.h>
 #include <rocksdb/file_system.h>
@@ -20,6 +21,7 @@ namespace {
 
 /// Not in ReadOptions::io_timeout: RocksDB 7.8 reads the blocks of filters without the caller's options.
 thread_local bool must_not_wait = false;
+thread_local bool passes_cache = false;
 
 /// Instead of RocksDB's own, which keeps its descriptor to itself.
 class table_reader final : public rocksdb::FSRandomAccessFile {
@@ -30,7 +32,7 @@ public:
   rocksdb::IOStatus Read(std::uint64_t offset, std::size_t size, const rocksdb::IOOptions&, rocksdb::Slice* result,
                          char* scratch, rocksdb::IODebugContext*) const override {
     *result = {};
-    std::size_t done = 0;
+    std::size_t done = passes_cache && direct_.read(offset, {scratch, size}) ? size : 0;
     while (done < size) {
       const iovec rest{scratch + done, size - done};
       const auto at = static_cast<off_t>(offset + done);
@@ -52,7 +54,8 @@ public:
   // Advice, which may fail.
   rocksdb::IOStatus Prefetch(std::uint64_t offset, std::size_t size, const rocksdb::IOOptions&,
                              rocksdb::IODebugContext*) override {
-    (void)::readahead(file_.get(), static_cast<off_t>(offset), size);
+    if (!passes_cache)
+      (void)::readahead(file_.get(), static_cast<off_t>(offset), size);
     return rocksdb::IOStatus::OK();
   }
   void Hint(AccessPattern pattern) override {
@@ -64,6 +67,7 @@ public:
 private:
   const descriptor file_;
   const std::string path_;
+  mutable direct_reader direct_{path_};
 };
 
 class engine_files final : public rocksdb::FileSystemWrapper {
@@ -96,6 +100,10 @@ without_waiting::without_waiting() noexcept {
 
 without_waiting::~without_waiting() {
   must_not_wait = false;
+}
+
+void read_past_cache(bool does) noexcept {
+  passes_cache = does;
 }
 
 } // namespace glocal::store

@@ -23,4 +23,7 @@ public:
   without_waiting& operator=(const without_waiting&) = delete;
 };
 
+/// Whether this thread goes through tables that nobody will read again, as a merge does (direct_reader.hpp).
+void read_past_cache(bool does) noexcept;
+
 } // namespace glocal::store

@@ -1,6 +1,7 @@
 #include "store/rocksdb_engine_merges.hpp"
 
 #include "base/thread.hpp"
+#include "store/rocksdb_engine_env.hpp"
 
 #include <rocksdb/db.h>
 #include <rocksdb/listener.h>
@@ -29,9 +30,13 @@ public:
   void OnSubcompactionBegin(const rocksdb::SubcompactionJobInfo&) override {
     give_way_on_waking();                                // from each rest and each write to the disk
     rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable); // it would count each comparison
+    read_past_cache(true);
     merge_here = stretch{std::chrono::steady_clock::now(), {}};
   }
-  void OnSubcompactionCompleted(const rocksdb::SubcompactionJobInfo&) override { merge_here.reset(); }
+  void OnSubcompactionCompleted(const rocksdb::SubcompactionJobInfo&) override {
+    read_past_cache(false);
+    merge_here.reset();
+  }
 
   bool ShouldBeNotifiedOnFileIO() override { return true; }
   void OnFileReadFinish(const rocksdb::FileOperationInfo&) override { take_time(); }
@@ -112,6 +117,7 @@ void shape_levels(rocksdb::Options& options) {
 
 void plan_merges(rocksdb::Options& options, const std::shared_ptr<merge_pace>& pace) {
   shape_levels(options);
+  options.access_hint_on_compaction_start = rocksdb::Options::NONE; // or the kernel reads ahead, also for lookups
   options.listeners.push_back(std::make_shared<resting_merges>(pace));
   const auto any_share_may_wait = std::numeric_limits<double>::infinity();
   options.sst_file_manager.reset(rocksdb::NewSstFileManager(options.env, options.info_log, {},

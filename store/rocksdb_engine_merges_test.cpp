@@ -1,5 +1,8 @@
 #include "store/rocksdb_engine_merges.hpp"
 
+#include "base/descriptor.hpp"
+#include "store/direct_reader.hpp"
+#include "store/rocksdb_engine_env.hpp"
 #include "store/rocksdb_engine_file.hpp"
 #include "store/rocksdb_engine_keys.hpp"
 #include "store/rocksdb_engine_rows.hpp"
@@ -7,6 +10,11 @@
 
 #include <catch2/catch.hpp>
 #include <rocksdb/db.h>
+
+#include <algorithm>
+
+#include <fcntl.h>
+#include <sys/mman.h>
 
 using namespace glocal::store;
 
@@ -17,6 +25,7 @@ struct paced_database {
   paced_database() {
     rocksdb::Options options;
     options.create_if_missing = options.disable_auto_compactions = true;
+    options.env = &engine_env();
     plan_merges(options, pace);
     rocksdb::DB* opened = nullptr;
     REQUIRE(rocksdb::DB::Open(options, directory.path(), &opened).ok());
@@ -38,6 +47,17 @@ struct paced_database {
   const std::shared_ptr<merge_pace> pace = std::make_shared<merge_pace>();
   std::shared_ptr<rocksdb::DB> db;
 };
+
+/// Of a file's pages, those in the kernel's cache.
+double cached_share(const std::filesystem::path& path) {
+  const glocal::descriptor file{::open(path.c_str(), O_RDONLY)};
+  const auto size = file_size(path);
+  std::vector<unsigned char> pages(size / 4096 + 1);
+  auto* mapped = ::mmap(nullptr, size, PROT_READ, MAP_SHARED, file.get(), 0);
+  REQUIRE(::mincore(mapped, size, pages.data()) == 0);
+  ::munmap(mapped, size);
+  return static_cast<double>(std::ranges::count(pages, 1)) / static_cast<double>(pages.size());
+}
 
 } // namespace
 
@@ -68,4 +88,25 @@ TEST_CASE_METHOD(paced_database, "a merge rests also where no row stays, and nob
   REQUIRE(db->CompactRange({}, nullptr, nullptr).ok());
   CHECK(pace->rests() >= 10); // a slower machine has more
   CHECK_FALSE(rows->find(table::flows, "777"));
+}
+
+TEST_CASE_METHOD(paced_database, "what a merge reads stays out of the kernel's cache") {
+  std::vector<mutation> rows;
+  for (revision flow = 1; flow <= 30'000; ++flow)
+    rows.emplace_back(put_entry{{table::flows, std::to_string(flow), std::to_string(flow * flow), flow, 0}});
+  add_file(rows);
+  std::vector<rocksdb::LiveFileMetaData> files;
+  db->GetLiveFilesMetaData(&files);
+  add_file(rows);
+  const auto merged = directory.path() / "second name";
+  std::filesystem::create_hard_link(files.at(0).db_path + files.at(0).name, merged);
+  (void)::posix_fadvise(glocal::descriptor{::open(merged.c_str(), O_RDONLY)}.get(), 0, 0, POSIX_FADV_DONTNEED);
+  if (char first = 0; !direct_reader{merged}.read(0, {&first, 1}) || cached_share(merged) > 0) {
+    WARN("not tried: this file system has no way past the cache");
+    return;
+  }
+  REQUIRE(db->CompactRange({}, nullptr, nullptr).ok());
+  REQUIRE(pace->rests() > 0);
+  CHECK(cached_share(merged) < 0.1);
+  CHECK(rows_told_to(pace)->find(table::flows, "777").value() == "603729");
 }
