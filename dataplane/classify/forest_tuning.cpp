@@ -139,7 +139,13 @@ public:
       consider([&](auto& one) { one.table_load = load * nearest; });
     for (const auto cost : {0.5, 2.0, 4.0})
       consider([&](auto& one) { one.leaf_cost = cost; });
-    // A bit more in the root takes entries and copies at once: more of one alone changes nothing.
+    // Between the first budgets, and spent on the root, not on nodes below it: a few packets that visit these cost
+    // their whole burst two rounds. A million rules of bench_switch: 45 cycles a lookup instead of 49.
+    consider([&](auto& one) {
+      one.max_copies *= 2;
+      one.leaf_cost *= 2;
+    });
+    // A bit more in the root mostly takes entries and copies at once.
     // That takes half as much memory again, so it has to gain more than the sample's noise.
     consider(
         [&](auto& one) {
