@@ -141,7 +141,7 @@ std::size_t lcore_loop::read_ethdev(const rx_queue& from, received_packets<rx_bu
   const auto native = ports_.native_of(from.id);
   for (std::uint16_t i = 0; i < count; ++i)
     if (rte_pktmbuf_linearize(buffers[i]) == 0)
-      into.add(to_packet(buffers[i], native));
+      into.add(buffers[i], native);
     else { // longer than one buffer: no port of ours carries it on
       count_drops(drop_reason::mtu_exceeded, 1);
       rte_pktmbuf_free(buffers[i]);

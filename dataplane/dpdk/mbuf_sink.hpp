@@ -14,6 +14,8 @@
 #include <rte_pause.h>
 
 #include <array>
+#include <cstddef>
+#include <cstring>
 #include <memory>
 #include <span>
 
@@ -42,6 +44,21 @@ class received_packets {
 public:
   /// REQUIRES: fewer than `Room` are there.
   void add(const packet& made) noexcept { std::construct_at(all() + count_++, made); }
+  /// The same for to_packet(), as four words: GCC writes each of the eight fields by itself.
+  void add(rte_mbuf* buffer, port_id in_port) noexcept {
+    static_assert(offsetof(packet, headroom) == offsetof(packet, length) + 4 &&
+                  offsetof(packet, tailroom) == offsetof(packet, length) + 6 &&
+                  offsetof(packet, in_port) + sizeof(std::uint64_t) == sizeof(packet));
+    const auto made = to_packet(buffer, in_port);
+    const auto put = [to = room_.data() + count_++ * sizeof(packet)](std::size_t offset, auto word) {
+      std::memcpy(to + offset, &word, sizeof word);
+    };
+    put(offsetof(packet, data), made.data);
+    put(offsetof(packet, handle), made.handle);
+    put(offsetof(packet, length),
+        made.length | std::uint64_t{made.headroom} << 32 | std::uint64_t{made.tailroom} << 48);
+    put(offsetof(packet, in_port), std::uint64_t{in_port});
+  }
   [[nodiscard]] std::span<packet> view() noexcept { return {all(), count_}; }
 
 private:

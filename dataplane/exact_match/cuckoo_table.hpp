@@ -71,6 +71,18 @@ public:
       requires(Words == 3) {
     return compare_both(*static_cast<const bucket*>(line), key, out);
   }
+  /// Whether it is in the first slot on the line, as most keys of a nearly empty table are. By branches:
+  /// `out` does not wait for the comparison.
+  [[nodiscard]] static bool look_in_front(const void* line, const key_words<Words>& key, content& out) noexcept
+      requires(Words == 3) {
+    const auto* bytes = static_cast<const std::byte*>(line);
+    const auto stored = [&](std::size_t i) {
+      return load_native<std::uint64_t>(bytes + offsetof(bucket, keys) + bucket::place_of(0, i) * sizeof(word));
+    };
+    out = {load_native<std::uint32_t>(bytes + offsetof(bucket, values)),
+           static_cast<std::uint16_t>(stored(2) >> key_word::note_shift)};
+    return stored(0) == key[0] && stored(1) == key[1] && (stored(2) & ~key_word::note_mask) == key[2];
+  }
   /// Only if the key may be there, or would go there. Reads the first one.
   void prefetch_second(std::uint64_t hash) const noexcept {
     const auto at = locate(hash);

@@ -22,4 +22,10 @@ match_table::match_table(std::size_t capacity, std::uint64_t seed)
   v4_.populate();
 }
 
+match_table::result match_table::find(const key_words_v4& key) const noexcept {
+  prepared at;
+  prepare(key, at);
+  return find(at);
+}
+
 } // namespace glocal::dataplane

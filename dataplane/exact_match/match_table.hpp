@@ -36,6 +36,7 @@ public:
 
   /// Cost: one cache line, for every tenth key two.
   [[nodiscard]] result find(const match_key& key) const noexcept { return find(prepare(key)); }
+  [[nodiscard]] result find(const key_words_v4& key) const noexcept;
   /// The same in steps, for bursts: prepare(), then prefetch() for the line of the key, and later find().
   [[nodiscard]] prepared prepare(const match_key& key) const noexcept {
     prepared out;
@@ -100,6 +101,24 @@ public:
     const bool is_here = cuckoo_table<3>::look_first(v4_.line_of(at.bucket), at.words.data(), found);
     out = {found.value, found.note};
     return is_here;
+  }
+  /// Calls `found(i, result)` for what `key(i)` says, i < count, until one is not there. @return whether all are. For
+  /// a table that is in the cache: nothing is sent for, so no key has to be written down meanwhile.
+  template <class Key, class Found>
+  [[nodiscard]] bool find_each(std::size_t count, Key key, Found found) const noexcept {
+    const auto secret = secret_;
+    const auto first_of = v4_.first_of();
+    for (std::size_t i = 0; i < count; ++i) {
+      const key_words_v4 words = key(i);
+      if (cuckoo_table<3>::content it;
+          cuckoo_table<3>::look_in_front(v4_.line_of(first_of(hash_value(words, secret))), words, it)) [[likely]]
+        found(i, result{it.value, it.note});
+      else if (const auto elsewhere = find(key(i)); elsewhere.value != nothing)
+        found(i, elsewhere);
+      else
+        return false;
+    }
+    return true;
   }
   void send_for_rest(const prepared& at) const noexcept {
     if (at.is_v4) [[likely]]

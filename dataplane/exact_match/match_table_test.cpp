@@ -151,6 +151,31 @@ TEST_CASE("keys that differ in one bit of any field are told apart") {
     CHECK(table.find(keys[i]).value == i);
 }
 
+TEST_CASE("keys are found one after the other wherever they stand, up to the first that is not there") {
+  INFO("GLOCAL_SEED=" << seed_of_run());
+  // They differ in one word, and share few buckets.
+  const auto word = GENERATE(0u, 1u, 2u);
+  const auto key = [&](std::size_t i) {
+    auto out = pack_v4(v4_key(1));
+    out[word] ^= std::uint64_t{i} << key_word::ports_shift;
+    return out;
+  };
+  constexpr std::uint32_t count = 200;
+  match_table table{256, seed_of_run()};
+  for (std::uint32_t i = 0; i < count; ++i) {
+    match_table::prepared at;
+    table.prepare(key(i), at);
+    REQUIRE(table.insert(at, i, static_cast<std::uint16_t>(~i)));
+  }
+  std::size_t right = 0;
+  const auto found = [&](std::size_t i, match_table::result it) {
+    right += it.value == i && it.note == static_cast<std::uint16_t>(~i) ? 1 : 0;
+  };
+  CHECK(table.find_each(count, key, found));
+  CHECK_FALSE(table.find_each(count + 1, key, found));
+  CHECK(right == 2 * count);
+}
+
 TEST_CASE("readers on other threads never miss a key that stays, and never see a foreign value", "[threads]") {
   // Nearly full, so that the writer's inserts displace the keys that stay.
   constexpr std::uint32_t stay = 600, come_and_go = 200;

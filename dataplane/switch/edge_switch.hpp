@@ -159,7 +159,7 @@ private:
   // edge_switch_burst.cpp: all packets of a burst
   void process_together(std::span<const packet> burst) noexcept;
   [[nodiscard]] std::size_t admit(std::span<const packet> burst) noexcept;
-  [[nodiscard]] std::size_t admit_alike(std::span<const packet> frames, std::size_t count) noexcept;
+  [[nodiscard]] std::size_t admit_alike(std::span<const packet> frames, std::size_t count, bool are_all) noexcept;
   void admit_new_flows(std::size_t from, std::size_t count) noexcept;
   void count_received(port_id port, std::size_t packets, std::uint64_t bytes) noexcept;
   void classify_misses(std::size_t count) noexcept;
@@ -460,7 +460,8 @@ private:
   std::array<bool, burst_packets> is_common_;
   /// What the classifier is asked about them. Here, so that it is not cleared for each burst.
   std::array<packed_v4, burst_packets> questions_;
-  /// Whether there are `keys_`, and whether some have no entry: then there are answers.
+  /// Whether there are `keys_`, and whether some have no entry: then there are answers. Without keys
+  /// either all have one or none.
   bool has_keys_ = false, has_misses_ = false;
   tx_sink* out_ = nullptr;
 };

@@ -40,12 +40,10 @@ simple_wanted short_way_of(const v4_port& port) noexcept {
 void edge_switch::process_together(std::span<const packet> burst) noexcept {
   const auto count = admit(burst);
   flows_.forget_changes();
-  if (has_keys_) {
+  if (has_keys_)
     has_misses_ = flows_.find_all(keys_, count, entries_) > 0;
-  } else {
+  else if (has_misses_)
     std::fill_n(entries_.begin(), count, flow_table::entry{});
-    has_misses_ = true;
-  }
   if (has_misses_)
     classify_misses(count);
   for (std::size_t i = 0; i < count; ++i) {
@@ -82,6 +80,7 @@ void edge_switch::admit_new_flows(std::size_t from, std::size_t count) noexcept 
 /// Looks at all packets of a burst and counts them. @return how many go on, on the short way or the long one.
 std::size_t edge_switch::admit(std::span<const packet> burst) noexcept {
   has_keys_ = flows_.has_entries();
+  has_misses_ = true;
   are_alike_ = false;
   std::size_t count = 0;
   for (std::size_t from = 0, to = 0; from < burst.size(); from = to) {
@@ -92,14 +91,14 @@ std::size_t edge_switch::admit(std::span<const packet> burst) noexcept {
       bytes += burst[to].length;
     }
     count_received(burst[from].in_port, to - from, bytes);
-    count = admit_alike(burst.subspan(from, to - from), count);
+    count = admit_alike(burst.subspan(from, to - from), count, to - from == burst.size());
   }
   return count;
 }
 
 /// Packets of one origin: nearly always those of the whole burst, and all on the short way. @param count of those that
-/// go on before them. @return with these.
-std::size_t edge_switch::admit_alike(std::span<const packet> frames, std::size_t count) noexcept {
+/// go on before them; @param are_all of the burst. @return with these.
+std::size_t edge_switch::admit_alike(std::span<const packet> frames, std::size_t count, bool are_all) noexcept {
   static_assert(burst_packets <= 64); // a bit each
   const auto& first = frames.front();
   const bool has_short_way =
@@ -110,10 +109,13 @@ std::size_t edge_switch::admit_alike(std::span<const packet> frames, std::size_t
     _Pragma("GCC unroll 4") for (std::size_t i = 0; i < frames.size(); ++i) simple_[count + i] = &frames[i];
     are_alike_ = count == 0;
     if (has_keys_) {
-      const auto where = port->where;
-      const auto by = config_.projection;
-      flows_.prepare_all(
-          frames.size(), [=](std::size_t i) { return key_of(frames[i], where, by); }, &keys_[count]);
+      const auto key = [frames, where = port->where, by = config_.projection](std::size_t i) {
+        return key_of(frames[i], where, by);
+      };
+      if (are_all && flows_.find_all_cached(frames.size(), key, entries_.data()))
+        has_keys_ = has_misses_ = false;
+      else
+        flows_.prepare_all(frames.size(), key, &keys_[count]);
     }
     return count + frames.size();
   }

@@ -27,7 +27,7 @@ constexpr bool is_martian(std::uint32_t address) noexcept {
   const auto* port = &ports_.v4(0);
   port_id in_port = 0;
   std::uint64_t hits = 0, misses = 0;
-  if (!has_keys_ && is_as_found) {
+  if (!has_keys_ && has_misses_ && is_as_found) {
     const auto passed = forward_simple_misses(from, count);
     misses = passed - from;
     from = passed;
@@ -110,7 +110,7 @@ std::size_t edge_switch::follow_way_hits(std::size_t from, std::size_t count) no
         flow.routes[static_cast<std::size_t>(entry->step.way)] != way.route ||
         (flow.tcp_state & flow::sent_rst) != 0 || // what is acknowledged after it has to be noted
         (ip.tcp_flags() & (tcp_flag::syn | tcp_flag::fin | tcp_flag::rst)) != 0 ||
-        way.near.contains(ip.wire_destination()) || ip_bytes > way.mtu)
+        way.near.contains(ip.wire_destination()) || ip_bytes > way.mtu) [[unlikely]]
       break;
     flow.last_used_ns = now_ns;
     ++flow.packets;

@@ -69,9 +69,7 @@ public:
     }
   }
   [[nodiscard]] entry find(const key_words_v4& key) const noexcept {
-    match_table::prepared at;
-    entries_.prepare(key, at);
-    return find(at);
+    return with_flow_on_its_way(entry_of(entries_.find(key)));
   }
   [[nodiscard]] entry find(const match_table::prepared& at) const noexcept {
     return with_flow_on_its_way(entry_of(entries_.find(at)));
@@ -80,6 +78,13 @@ public:
   template <std::size_t Most>
   std::size_t find_all(const std::array<match_table::prepared, Most>& keys, std::size_t count,
                        std::array<entry, Most>& out) const noexcept;
+  /// Instead of prepare_all() and find_all(), where the table is small and has all of the keys: 4 % more packets of 64
+  /// flows. False otherwise; `out` means nothing then.
+  template <class Key>
+  [[nodiscard]] bool find_all_cached(std::size_t count, Key key, entry* out) const noexcept {
+    return entries_.size() <= cached_entries &&
+           entries_.find_each(count, key, [out](std::size_t i, match_table::result found) { put(found, out[i]); });
+  }
   /// An edge whose rules let everything pass may have none at all: its packets need not look for them.
   [[nodiscard]] bool has_entries() const noexcept { return entries_.size() > 0; }
   /// The key at `where` of a connection's packets that go `way`, where it has several.
@@ -220,6 +225,11 @@ private:
   /// The lines of so many stay in the processor's caches: to send for them would only take time.
   static constexpr std::size_t cached_entries = 512;
 
+  static void put(match_table::result found, entry& out) noexcept {
+    out.flow = found.value;
+    std::memcpy(static_cast<void*>(&out.step), &found.note, sizeof found.note);
+  }
+
   /// Where an entry of a flow stands; its tuple is the flow's.
   struct entry_place {
     place where;
@@ -283,8 +293,7 @@ std::size_t flow_table::find_all(const std::array<match_table::prepared, Most>& 
       match_table::result found;
       const std::uint32_t is_here = entries_.find_at_once(keys[i], found);
       unsure |= std::uint64_t{1 - is_here} << i;
-      out[i].flow = found.value;
-      std::memcpy(static_cast<void*>(&out[i].step), &found.note, sizeof found.note);
+      put(found, out[i]);
       with_flow(found.value & -is_here); // not that of the other key in the bucket
     }
   };
