@@ -1,6 +1,8 @@
 #include "actors/store/watch_queue.hpp"
 
 #include <algorithm>
+#include <string_view>
+#include <unordered_set>
 #include <utility>
 
 namespace glocal::actors {
@@ -29,6 +31,7 @@ std::size_t size_of(const store::checkpoint& unread) noexcept {
 void watch_queue::add(store::shared_records records, std::shared_ptr<const store::checkpoint> rows) {
   const auto& [owner, all] = records;
   const auto before = bytes_;
+  const auto of = all.back().entry.table;
   const bool is_beginning = ends_beginning(all.back());
   for (const auto& record : all) {
     bytes_ += size_of(record);
@@ -45,6 +48,41 @@ void watch_queue::add(store::shared_records records, std::shared_ptr<const store
   }
   if (is_beginning)
     beginning_bytes_ += bytes_ - before;
+  else if (is_volatile(of) && (fresh_bytes_ += bytes_ - before) > std::max(conflated_bytes_, frame_bytes))
+    conflate();
+}
+
+/// Other streams share the records, so of a part that loses some the rest is copied.
+void watch_queue::conflate() {
+  std::unordered_set<std::string_view> put_later;
+  std::vector<part> newest_first;
+  for (auto i = parts_.size(); i-- > 0;) {
+    const auto& each = parts_[i];
+    if (ends_beginning(each.told.records.back())) {
+      newest_first.push_back(each);
+      continue;
+    }
+    const auto kept = std::make_shared<std::vector<store::watch_record>>();
+    for (auto record = each.told.records.rbegin(); record != each.told.records.rend(); ++record) {
+      if (record->what != store::watch_record::kind::put) {
+        put_later.erase(record->entry.key);
+      } else if (!put_later.insert(record->entry.key).second) {
+        bytes_ -= size_of(*record);
+        continue;
+      }
+      kept->push_back(*record);
+    }
+    std::ranges::reverse(*kept);
+    if (kept->size() == each.told.records.size())
+      newest_first.push_back(each);
+    else if (!kept->empty())
+      newest_first.push_back({{kept, *kept}});
+  }
+  parts_.clear();
+  for (; !newest_first.empty(); newest_first.pop_back())
+    parts_.push_back(std::move(newest_first.back()));
+  conflated_bytes_ = bytes_;
+  fresh_bytes_ = 0;
 }
 
 store::part_order watch_queue::unread_rows::order(std::size_t most_bytes) const {

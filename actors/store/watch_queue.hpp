@@ -1,6 +1,9 @@
 #pragma once
 // The records of one stream that are still to be sent, taken in frames. Those of a large snapshot are made then, a
 // frame of them at a time: all of one slot at once kept writers waiting for a second. It never reads the disk.
+//
+// Changes of a volatile table are *conflated* when more than a frame of them waits: a put goes if the next change of
+// its key is a put, too. Who is behind wants the present load of an instance, not all that it has had.
 
 #include "store/few.hpp"
 #include "store/read_ahead.hpp"
@@ -67,6 +70,7 @@ private:
     std::shared_ptr<unread_rows> rows{};
   };
 
+  void conflate();
   void read_rows(part& from, std::size_t most_bytes, frame& into);
 
   store::few_queue<part> parts_;
@@ -74,6 +78,8 @@ private:
   std::size_t bytes_ = 0, beginning_bytes_ = 0;
   /// Of what is paced and waits as records, and of rows that are still to be read.
   std::size_t listed_bytes_ = 0, unread_bytes_ = 0;
+  /// What was left by the last conflate(), and has come since: it looks at each change twice on average.
+  std::size_t conflated_bytes_ = 0, fresh_bytes_ = 0;
 };
 
 } // namespace glocal::actors
