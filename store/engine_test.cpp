@@ -507,7 +507,7 @@ TEST_CASE("a directory from before there were links and tallies gets them") {
         sample(1, 4), {1, 6, {put_entry{entry{table::flows, "later", "", 6, 7}}, put_lease{{7, 10s, 5, 4}}}, {2, 8}}};
     REQUIRE(disk->write(writes, true));
   }
-  REQUIRE(make_format_4(directory.path()));
+  REQUIRE(change_format(directory.path(), 4));
   const auto disk = *open_rocksdb(directory.path(), {"c", 256});
   const auto image = *disk->load_cold(1);
   CHECK(image.index == 6);
@@ -516,7 +516,7 @@ TEST_CASE("a directory from before there were links and tallies gets them") {
   CHECK(links_of(*image.stored, {7, table::flows, 0}) == links{{4, "a/1"}, {6, "later"}});
 }
 
-TEST_CASE("a directory that is not this cluster's, or in use, is refused with a reason") {
+TEST_CASE("a directory that is not this cluster's, newer, or in use, is refused with a reason") {
   const temporary_directory directory;
   {
     const auto disk = *open_rocksdb(directory.path(), {"mine", 256});
@@ -525,6 +525,8 @@ TEST_CASE("a directory that is not this cluster's, or in use, is refused with a 
   CHECK_THAT(refusal(directory, {"yours", 256}), Catch::Contains("belongs to cluster 'mine'"));
   CHECK_THAT(refusal(directory, {"mine", 128}), Catch::Contains("made for 256 slots"));
   CHECK(open_rocksdb(directory.path(), {"mine", 256}));
+  REQUIRE(change_format(directory.path(), 99));
+  CHECK_THAT(refusal(directory, {"mine", 256}), Catch::Contains("format 99, newer than this program's"));
 }
 
 TEST_CASE("a directory that can't be made is refused with a reason") {

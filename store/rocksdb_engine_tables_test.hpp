@@ -40,8 +40,9 @@ struct table_file {
   return all.empty() ? table_file{} : std::ranges::max(all, {}, &table_file::bytes);
 }
 
-/// Takes from a directory what format 5 has added. REQUIRES: no slot was replaced. @return whether that was done.
-[[nodiscard]] inline bool make_format_4(const std::filesystem::path& directory) {
+/// Takes from a directory what format 5 has added, and names another. REQUIRES: no slot was replaced. @return whether
+/// that was done.
+[[nodiscard]] inline bool change_format(const std::filesystem::path& directory, char format) {
   rocksdb::DB* raw = nullptr;
   if (!rocksdb::DB::Open({}, directory.string(), &raw).ok())
     return false;
@@ -50,7 +51,7 @@ struct table_file {
   const std::unique_ptr<rocksdb::Iterator> at{db->NewIterator({})};
   for (at->SeekToFirst(); at->Valid(); at->Next())
     if (at->key().ToStringView().substr(1) == "format")
-      changes.Put(at->key(), at->value().ToString().replace(3, 1, "\4"));
+      changes.Put(at->key(), at->value().ToString().replace(3, 1, 1, format));
     else if (at->key()[0] != '\xff' && static_cast<record_type>(at->key()[2]) > record_type::entry)
       changes.Delete(at->key());
   return db->Write({}, &changes).ok();
