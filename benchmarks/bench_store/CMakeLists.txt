@@ -1,4 +1,4 @@
-add_executable(bench_store bare.cpp bench_store.cpp load.cpp rivals.cpp store_load.cpp upkeep.cpp)
+add_executable(bench_store bare.cpp bench_store.cpp load.cpp rival_watches.cpp rivals.cpp store_load.cpp upkeep.cpp)
 target_link_libraries(bench_store PRIVATE glocal_store_processes glocal_process glocal_child_process PkgConfig::HTTPLIB CLI11::CLI11
                                           nlohmann_json::nlohmann_json glocal_flags)
 target_precompile_headers(bench_store REUSE_FROM glocal_caf_pch)
@@ -10,7 +10,9 @@ add_test(NAME bench_store_smoke
                  $<TARGET_FILE:bench_store> --smoke --pin --clients 8 --fail-over 1 --json)
 add_test(NAME bench_store_churn_smoke COMMAND bench_store --smoke --op churn --only glocal --json)
 set_tests_properties(bench_store_churn_smoke PROPERTIES PASS_REGULAR_EXPRESSION "\"failures\": 0,")
-set_tests_properties(bench_store_smoke bench_store_churn_smoke PROPERTIES LABELS bench TIMEOUT 120)
+add_test(NAME bench_store_watch_smoke COMMAND bench_store --smoke --op watch --clients 64 --only glocal,etcd,redis --json)
+set_tests_properties(bench_store_watch_smoke PROPERTIES FAIL_REGULAR_EXPRESSION "refused")
+set_tests_properties(bench_store_smoke bench_store_watch_smoke bench_store_churn_smoke PROPERTIES LABELS bench TIMEOUT 120)
 
 # Each chore has to end, with all rows there. A slot is larger than a connection's window, and than the log that is kept.
 add_test(NAME store_upkeep COMMAND bench_store --upkeep 300000 --slots 8 --nodes 4 --rate 5000 --keys 1000 --reserve 0)

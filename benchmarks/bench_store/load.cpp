@@ -6,8 +6,12 @@
 namespace glocal::bench {
 
 void load_result::set_times(const histogram& latency, std::chrono::duration<double> took) {
-  const auto at = [&](double quantile) { return static_cast<double>(latency.quantile(quantile)) / 1e3; };
   ops_per_s = static_cast<double>(operations) / took.count();
+  set_times(latency);
+}
+
+void load_result::set_times(const histogram& latency) {
+  const auto at = [&](double quantile) { return static_cast<double>(latency.quantile(quantile)) / 1e3; };
   p50_us = at(0.5);
   p99_us = at(0.99);
   p999_us = at(0.999);

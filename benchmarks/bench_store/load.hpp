@@ -62,6 +62,7 @@ struct load_result {
 
   /// The rate of `operations`, and the times of requests. @param latency in nanoseconds.
   void set_times(const histogram& latency, std::chrono::duration<double> took);
+  void set_times(const histogram& latency);
 };
 
 /// Key number `n`, 16 characters that are also the base64 of something: etcd takes it as it is.

@@ -1,6 +1,7 @@
 #include "benchmarks/bench_store/rivals.hpp"
 
 #include "base/histogram.hpp"
+#include "benchmarks/bench_store/rival_watches.hpp"
 #include "tests/etcd/etcd_cluster.hpp"
 #include "tests/support/child_process.hpp"
 
@@ -65,15 +66,34 @@ std::string output_of(const std::string& command) {
   return out;
 }
 
+/// What redis-benchmark prints. Its CSV has no p99.9; here it is that of 99.902 %.
+load_result read_report(const std::string& text) {
+  load_result out;
+  out.name = "redis";
+  std::istringstream lines{text};
+  for (std::string line; std::getline(lines, line);) {
+    std::istringstream words{line};
+    std::string word;
+    double share = 0, other = 0;
+    if (line.starts_with("  throughput summary:"))
+      words >> word >> word >> out.ops_per_s;
+    else if (line.ends_with(" max"))
+      lines >> other >> other >> out.p50_us >> other >> out.p99_us >> out.max_us;
+    else if (out.p999_us == 0 && words >> share >> word && word == "%" && share >= 99.9)
+      words >> word >> out.p999_us;
+  }
+  for (auto* milliseconds : {&out.p50_us, &out.p99_us, &out.p999_us, &out.max_us})
+    *milliseconds *= 1e3;
+  if (out.ops_per_s == 0 || out.max_us == 0)
+    out.refused = "redis-benchmark says nothing that can be read";
+  return out;
+}
+
 } // namespace
 
 load_result run_etcd(const load_plan& plan) {
   load_result out;
   out.name = "etcd";
-  if (plan.op == operation::watch) {
-    out.refused = "watches are not compared";
-    return out;
-  }
   if (plan.op == operation::churn) {
     out.refused = "churn is measured of glocal alone";
     return out;
@@ -131,23 +151,23 @@ load_result run_etcd(const load_plan& plan) {
   auto asked = plan;
   if (plan.op == operation::get)
     asked.keys = std::max<std::size_t>(plan.keys / 10, 1);
-  const auto began = clock::now();
-  const auto until = began + plan.time;
-  all([&] { return clock::now() < until; }, [&](std::uint64_t n) { return request_of(asked, n, value); });
-  const std::chrono::duration<double> took = clock::now() - began;
-  out.operations = operations;
-  out.failures = failures;
-  out.set_times(*latency, took);
+  const bool is_watched = plan.op == operation::watch;
+  const auto load = [&] {
+    const auto began = clock::now();
+    const auto until = began + plan.time;
+    all([&] { return clock::now() < until; },
+        [&](std::uint64_t n) { return request_of(asked, n, is_watched ? time_stamp() : value); });
+    out.operations = operations;
+    out.failures = failures;
+    out.set_times(*latency, clock::now() - began);
+  };
+  is_watched ? watch_etcd(cluster.endpoints(), load, out) : load();
   return out;
 }
 
 load_result run_redis(const load_plan& plan) {
   load_result out;
   out.name = "redis";
-  if (plan.op == operation::watch) {
-    out.refused = "watches are not compared";
-    return out;
-  }
   if (plan.op == operation::churn) {
     out.refused = "churn is measured of glocal alone";
     return out;
@@ -165,7 +185,8 @@ load_result run_redis(const load_plan& plan) {
   {
     const test::child_process server{"/usr/bin/redis-server",
                                      {"--port", "0", "--unixsocket", socket, "--dir", directory, "--appendonly", "yes",
-                                      "--appendfsync", "always", "--save", "", "--maxclients", "20000", "--logfile",
+                                      "--appendfsync", "always", "--save", "", "--notify-keyspace-events",
+                                      plan.op == operation::watch ? "E$" : "", "--maxclients", "20000", "--logfile",
                                       directory + "/log"}};
     const auto patience = clock::now() + 10s;
     while (::access(socket.c_str(), R_OK) != 0 && clock::now() < patience)
@@ -174,36 +195,24 @@ load_result run_redis(const load_plan& plan) {
     // Of keys that are set once, so many that hardly any comes twice.
     const auto keys = plan.op == operation::put_if_absent ? "1000000000" : std::to_string(plan.keys);
     const auto benchmark = [&](std::uint64_t count, const std::string& what) {
-      const auto text = output_of("/usr/bin/redis-benchmark -s " + socket + " -c " + std::to_string(plan.clients) +
-                                  " -P " + std::to_string(plan.batch) + " -n " + std::to_string(count) + " -r " + keys +
-                                  " --csv " + what + " 2>/dev/null");
-      // "test","rps","avg_latency_ms","min_latency_ms","p50_latency_ms","p95...","p99...","max..."
-      std::vector<double> numbers;
-      std::istringstream last{text.substr(text.rfind('\n', text.size() - 2) + 1)};
-      for (std::string word; std::getline(last, word, '"');)
-        if (!word.empty() && word.find_first_not_of("0123456789.") == std::string::npos)
-          numbers.push_back(std::stod(word));
-      return numbers;
+      return read_report(output_of("/usr/bin/redis-benchmark -s " + socket + " -c " + std::to_string(plan.clients) +
+                                   " -P " + std::to_string(plan.batch) + " -n " + std::to_string(count) + " -r " +
+                                   keys + " " + what + " 2>/dev/null"));
     };
     const std::string key = "key:__rand_int__";
     const auto what = plan.op == operation::put_if_absent ? "setnx " + key + " " + value
-                      : plan.op == operation::put         ? "set " + key + " " + value
+                      : plan.op != operation::get         ? "set " + key + " " + value
                                                           : "get " + key;
     if (plan.op == operation::get)
       (void)benchmark(5 * plan.keys, "set " + key + " " + value);
     // As many as fill the time, by a short run.
-    const auto first = benchmark(20'000, what);
-    const auto seconds = std::chrono::duration<double>(plan.time).count();
-    const auto numbers =
-        first.empty() ? first : benchmark(static_cast<std::uint64_t>(std::max(20'000.0, first[0] * seconds)), what);
-    if (numbers.size() < 7) {
-      out.refused = "redis-benchmark says nothing that can be read";
-    } else {
-      out.ops_per_s = numbers[0];
-      out.operations = static_cast<std::uint64_t>(numbers[0] * seconds);
-      out.p50_us = numbers[3] * 1e3;
-      out.p99_us = numbers[5] * 1e3;
-      out.max_us = numbers[6] * 1e3;
+    out = benchmark(20'000, what);
+    if (out.refused.empty()) {
+      const auto seconds = std::chrono::duration<double>(plan.time).count();
+      const auto count = static_cast<std::uint64_t>(std::max(20'000.0, out.ops_per_s * seconds));
+      const auto load = [&] { out = benchmark(count, what); };
+      plan.op == operation::watch ? watch_redis(socket, load, out) : load();
+      out.operations = count;
     }
     server.kill();
   }
