@@ -76,8 +76,8 @@ bool is_valid(const command& order) noexcept {
 // Between two submits at most all queued commands are executed and retired, so twice the ring is always enough.
 lcore_channel::lcore_channel(sizes rings, std::function<void()> wake_agent, std::function<void()> wake_lcore)
     : commands_{rings.commands}, retired_{2 * commands_.capacity()},
-      most_events_{std::bit_ceil(rings.events)}, events_{most_events_ + commands_.capacity()}, traces_{rings.traces},
-      wake_agent_{std::move(wake_agent)}, wake_lcore_{std::move(wake_lcore)} {}
+      most_events_{std::bit_ceil(std::max<std::size_t>(rings.events, 2))}, events_{most_events_ + commands_.capacity()},
+      traces_{rings.traces}, wake_agent_{std::move(wake_agent)}, wake_lcore_{std::move(wake_lcore)} {}
 
 expected<void, submit_error> lcore_channel::submit(command&& order) {
   reclaim();
