@@ -109,6 +109,13 @@ int main(int argc, char** argv) {
                  "durable, decided at a node that is --rtt away")
       ->delimiter(',')
       ->check(CLI::IsMember({"null", "durable", "central"}));
+  app.add_flag_callback(
+         "--central",
+         [&] {
+           given.only = {"durable", "central"};
+         },
+         "Local decisions beside central ones: --only durable,central")
+      ->excludes("--only");
   app.add_option("--seconds", given.seconds, "Of each load, at most")
       ->capture_default_str()
       ->check(CLI::Range(0.1, 600.0));

@@ -49,7 +49,7 @@ struct options {
   bool as_json = false, with_testpmd = true, with_openvswitch = false;
   std::size_t entries = 16'777'216;
   std::string exact = "both", overlay = "both";
-  bool latency = false, hosts_move = false;
+  bool latency = false, hosts_move = false, overload = false;
   std::string forward_between, svg;
 };
 
@@ -291,6 +291,8 @@ int main(int argc, char** argv) {
                "beside Open vSwitch with DPDK, on the same rules and packets");
   app.add_flag("--latency", wanted.latency, "how long packets take at 80 % of the switch's peak, beside testpmd");
   app.add_flag("--hosts-move", wanted.hosts_move, "the switch gets a new table of EIDs every 64,000 packets");
+  app.add_flag("--overload", wanted.overload, "the port counts as behind, and the table has room for 65,536 flows")
+      ->excludes("--latency");
   app.add_option("--vlans", wanted.vlans, "packets come by a trunk, from so many attachments, and leave with a tag")
       ->check(CLI::IsMember({1, 2, 4, 8, 16, 32, 64, 128}))
       ->excludes("--latency", "--openvswitch");
@@ -304,8 +306,10 @@ int main(int argc, char** argv) {
                              {10'000, 200'000}, {100'000, 200'000},    {1'000'000, 1'000'000}};
   if (wanted.rules != 0 || wanted.flows != 0)
     cases = {{wanted.rules == 0 ? 100 : wanted.rules, wanted.flows == 0 ? 64 : wanted.flows, wanted.rules > 100}};
-  for (auto& each : cases)
+  for (auto& each : cases) {
     each.vlans = wanted.vlans;
+    each.is_overloaded = wanted.overload;
+  }
 
   if (!wanted.forward_between.empty())
     return bench::forward_between(wanted.forward_between, cases.front(), wanted.exact != "off");

@@ -16,7 +16,7 @@ constexpr port_id in_port = 0, out_port = 1;
 
 switch_config config_of(const case_of& what, bool exact_match) {
   switch_config out;
-  out.flows = std::max<std::size_t>(65'536, what.flows * 5 / 4);
+  out.flows = std::max<std::size_t>(65'536, what.is_overloaded ? 0 : what.flows * 5 / 4);
   out.entries_by_eid = exact_match;
   return out;
 }
@@ -25,7 +25,8 @@ switch_config config_of(const case_of& what, bool exact_match) {
 
 subject::subject(const case_of& what, const classifier_ptr& rules, bool exact_match, bool encapsulates,
                  rte_mempool& buffers, std::uint16_t out)
-    : sink_{buffers}, channel_{{}, [] {}, [] {}}, edge_{config_of(what, exact_match), channel_, now_ns()} {
+    : is_behind_{what.is_overloaded}, sink_{buffers}, channel_{{}, [] {}, [] {}}, edge_{config_of(what, exact_match),
+                                                                                        channel_, now_ns()} {
   sink_.attach(out_port, {.ethdev = out, .vlan = what.vlans == 0 ? std::uint16_t{0} : max_vlan});
   port_config host;
   host.id = in_port;
@@ -73,7 +74,7 @@ std::size_t subject::round(std::uint16_t in) {
   auto frames = packets.view();
   if (trunk_.is_trunk(0))
     frames = frames.first(trunk_.sort(0, frames, sink_, channel_.mutable_counters()));
-  edge_.process_burst(frames, now, sink_);
+  edge_.process_burst(frames, now, sink_, is_behind_);
   if (now >= edge_.deadline())
     edge_.expire(now, sink_);
   return count;

@@ -15,6 +15,8 @@ struct case_of {
   bool mixed = true;
   /// Packets come by a trunk, from so many attachments, and leave with a tag. A power of two, or 0.
   std::size_t vlans = 0;
+  /// The port is behind, and the table has room for 65,536 flows however many there are.
+  bool is_overloaded = false;
 };
 
 /// CLOCK_MONOTONIC.
@@ -48,6 +50,7 @@ private:
   void order(dataplane::command what);
   void receive_bytes(dataplane::port_id port, const bytes& frame);
 
+  const bool is_behind_;
   dataplane::mbuf_sink sink_;
   dataplane::vlan_ports trunk_;
   dataplane::lcore_channel channel_;

@@ -414,6 +414,14 @@ TEST_CASE("an idle lcore blocks") {
   std::cout << "idle process: " << (cpu_us() - before) / 2e6 * 100 << " % of a core, "
             << edge->activity().rounds.value() - rounds << " rounds in 2 s\n";
   CHECK(edge->activity().rounds.value() - rounds < 1000);
+  std::array<double, 100> woken{};
+  for (auto& took : woken) {
+    ::poll(nullptr, 0, 5); // the idleness that is measured
+    took = ping_us("10.1.0.1");
+  }
+  std::ranges::sort(woken);
+  CHECK(woken.front() > 0);
+  std::cout << "a ping that wakes it, there and back: median " << woken[49] << " us, p99 " << woken[98] << " us\n";
   // It goes on blocking after its interface went down and after it vanished.
   shell("ip link set edge2 down; ip link set edge2 up");
   CHECK(ping_us("10.1.0.1") > 0);
