@@ -173,7 +173,7 @@ TEST_CASE("keys are found one after the other wherever they stand, up to the fir
   };
   CHECK(table.find_each(count, key, found));
   CHECK_FALSE(table.find_each(count + 1, key, found));
-  CHECK(right == 2 * count);
+  CHECK(right == std::size_t{2} * count);
 }
 
 TEST_CASE("readers on other threads never miss a key that stays, and never see a foreign value", "[threads]") {
