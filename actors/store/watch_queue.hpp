@@ -2,8 +2,8 @@
 // The records of one stream that are still to be sent, taken in frames. Those of a large snapshot are made then, a
 // frame of them at a time: all of one slot at once kept writers waiting for a second. It never reads the disk.
 //
-// Changes of a volatile table are *conflated* when more than a frame of them waits: a put goes if the next change of
-// its key is a put, too. Who is behind wants the present load of an instance, not all that it has had.
+// Changes of a volatile table are *conflated* when more than a frame of them has come since it was empty: a put goes if
+// the next change of its key is a put, too. Who is behind wants an instance's present load, not all that it has had.
 
 #include "store/few.hpp"
 #include "store/read_ahead.hpp"
