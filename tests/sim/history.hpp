@@ -37,6 +37,8 @@ enum class verdict { linearizable, violation, undecided };
 
 /// Is there an order of `operations` on one key that respects their times and explains their answers? Wing and Gong's
 /// search with Lowe's memory of (set done, state). Undecided when more than `budget` states were visited.
+/// REQUIRES: no two operations that are not refused write the same value. Cost: exponential only in the number of
+/// writes that overlap in time and whose values were seen; those of unknown outcome that nobody saw are only counted.
 [[nodiscard]] verdict check_linearizable(const std::vector<operation>& operations, std::size_t budget = 300'000);
 
 /// The shortest beginning of a history that is no longer linearizable: what somebody looking for the fault must read.

@@ -4,6 +4,8 @@
 
 #include <catch2/catch.hpp>
 
+#include <algorithm>
+
 using namespace glocal::sim;
 using kind = operation::kind;
 
@@ -28,6 +30,57 @@ struct row {
   verdict expected;
   std::vector<operation> history;
 };
+
+bool takes_effect(const operation& op, value_id state) {
+  return op.what == kind::put || (op.what == kind::put_if_absent && state == 0) ||
+         (op.what == kind::compare_and_set && state == op.expects) || (op.what == kind::erase && state != 0);
+}
+
+/// What one real copy answers to operations that happen 10 us apart, and are invoked and return up to `reach` from
+/// then.
+std::vector<operation> real_history(dice& rolls, int operations, duration reach, double unknown_share) {
+  std::vector<operation> history;
+  value_id state = 0, last_value = 0;
+  for (int i = 0; i < operations; ++i) {
+    operation next;
+    const duration at{i * 10};
+    next.what = static_cast<kind>(rolls.below(5));
+    next.invoked = at - rolls.between(duration{0}, reach);
+    next.returned = at + rolls.between(duration{0}, reach);
+    next.known = !rolls.chance(unknown_share);
+    next.expects = rolls.chance(0.7) ? state : last_value;
+    if (next.what != kind::get && next.what != kind::erase)
+      next.writes = ++last_value;
+    next.done = takes_effect(next, state);
+    next.found = state;
+    if (next.done && (next.known || rolls.chance(0.5)))
+      state = next.writes;
+    history.push_back(next);
+  }
+  return history;
+}
+
+/// The definition itself: all orders are tried.
+bool has_an_order(const std::vector<operation>& left, value_id state) {
+  if (std::ranges::none_of(left, &operation::known))
+    return true;
+  for (std::size_t i = 0; i < left.size(); ++i) {
+    const auto& next = left[i];
+    const bool does = takes_effect(next, state);
+    const bool is_explained = next.what == kind::get     ? next.found == state
+                              : next.what == kind::put   ? true
+                              : next.what == kind::erase ? next.done == does
+                                                         : next.done == does && (does || next.found == state);
+    const auto is_earlier = [&](const operation& other) { return other.known && other.returned < next.invoked; };
+    if ((next.known && !is_explained) || std::ranges::any_of(left, is_earlier))
+      continue;
+    auto rest = left;
+    rest.erase(rest.begin() + static_cast<std::ptrdiff_t>(i));
+    if (has_an_order(rest, does ? next.writes : state))
+      return true;
+  }
+  return false;
+}
 
 } // namespace
 
@@ -73,41 +126,37 @@ TEST_CASE("histories are judged as one copy of the key would") {
   }
 }
 
-TEST_CASE("random histories of one real copy are accepted, and one wrong answer in them is found") {
+TEST_CASE("small histories with answers changed at random are judged as by trying all orders") {
+  int violations = 0;
+  constexpr int seeds = 20'000;
+  for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
+    dice rolls{seed};
+    auto history = real_history(rolls, 7, duration{rolls.below(40)}, 0.3);
+    for (auto& each : history) {
+      if (rolls.chance(0.15))
+        each.found = rolls.below(5);
+      if (rolls.chance(0.1))
+        each.done = !each.done;
+    }
+    const auto expected = has_an_order(history, 0) ? verdict::linearizable : verdict::violation;
+    violations += expected == verdict::violation;
+    if (check_linearizable(history) != expected)
+      FAIL("seed " << seed << '\n' << describe(history));
+  }
+  CHECK(violations > seeds / 4);
+  CHECK(violations < 3 * seeds / 4);
+}
+
+// Each write of unknown outcome used to double the search, and a soak of five nodes ended with a key undecided.
+TEST_CASE("long histories with many unknown outcomes are accepted, and a stale read at their end is found") {
   for (std::uint64_t seed = 1; seed <= 200; ++seed) {
     dice rolls{seed};
-    std::vector<operation> history;
-    value_id state = 0, last_value = 0;
-    for (int i = 0; i < 60; ++i) {
-      operation next;
-      const duration at{i * 10};
-      next.what = static_cast<kind>(rolls.below(5));
-      next.invoked = at - rolls.between(duration{0}, duration{40});
-      next.returned = at + rolls.between(duration{0}, duration{40});
-      next.known = rolls.chance(0.9);
-      const bool happens = next.known || rolls.chance(0.5);
-      if (next.what != kind::get && next.what != kind::erase)
-        next.writes = ++last_value;
-      next.expects = rolls.chance(0.7) ? state : last_value;
-      const bool does = next.what == kind::put || (next.what == kind::put_if_absent && state == 0) ||
-                        (next.what == kind::compare_and_set && state == next.expects) ||
-                        (next.what == kind::erase && state != 0);
-      next.done = does;
-      next.found = state;
-      if (happens && does)
-        state = next.writes;
-      history.push_back(next);
-    }
-    INFO("seed " << seed << '\n' << describe(history));
+    auto history = real_history(rolls, 300, duration{seed % 2 == 0 ? 40 : 160}, 0.1);
+    INFO("seed " << seed);
     CHECK(check_linearizable(history) == verdict::linearizable);
-    auto wrong = history;
-    operation lie;
-    lie.known = true;
-    lie.invoked = duration{10'000};
-    lie.returned = duration{10'001};
-    lie.found = last_value + 1;
-    wrong.push_back(lie);
-    CHECK(check_linearizable(wrong) == verdict::violation);
+    const auto early = std::ranges::find_if(history, [](auto& op) { return op.known && op.what == kind::put; });
+    history.push_back(get(10'000, 10'001, early->writes));
+    CHECK(check_linearizable(history) == verdict::violation);
   }
 }
 

@@ -241,7 +241,8 @@ int main(int argc, char** argv) {
   app.footer("Examples:\n  glocal-soak --operations 1000000\n  glocal-soak --nodes 5 --seconds 120 --seed 7\n"
              "  glocal-soak --rtt 40 --faults far,slow,kill\n"
              "  glocal-soak --faults kill,isolate --seconds 60\n  glocal-soak --cold --operations 100000\n"
-             "Exit codes: 0 all held; 1 a history is not linearizable, or the store did not come back; 2 usage.");
+             "Exit codes: 0 all held; 1 a history is not linearizable or undecided, or the store did not come back;\n"
+             "2 usage.");
   plan what;
   std::vector<std::string> names;
   for (const auto& [name, fault] : soak::known_faults())
@@ -294,7 +295,9 @@ int main(int argc, char** argv) {
                 found.violations.size());
     for (const auto& each : found.violations)
       std::printf("%s\n", each.c_str());
-    return found.violations.empty() && found.undecided == 0 ? 0 : 1;
+    for (const auto& each : found.undecided)
+      std::printf("%s\n", each.c_str());
+    return found.violations.empty() && found.undecided.empty() ? 0 : 1;
   } catch (const std::exception& error) {
     std::fprintf(stderr, "glocal-soak: %s\n", error.what());
     return 1;

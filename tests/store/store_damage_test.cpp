@@ -55,7 +55,8 @@ void end_and_check(workload& load) {
   INFO(describe(found));
   for (const auto& violation : found.violations)
     FAIL_CHECK(violation);
-  CHECK(found.undecided == 0);
+  for (const auto& history : found.undecided)
+    FAIL_CHECK(history);
 }
 
 } // namespace

@@ -35,7 +35,8 @@ void end_and_check(workload& load) {
   std::printf("%s\n", describe(found).c_str());
   for (const auto& violation : found.violations)
     FAIL_CHECK(violation);
-  CHECK(found.undecided == 0);
+  for (const auto& history : found.undecided)
+    FAIL_CHECK(history);
   CHECK(found.operations > 0);
 }
 

@@ -28,12 +28,14 @@ workload::outcome workload::end(std::chrono::seconds patience) {
   if (!runtime::wait_for_end(cluster_.system(), actor_, patience))
     throw std::runtime_error{"the clients did not end within " + std::to_string(patience.count()) + " s"};
   actor_ = nullptr;
-  outcome out{.violations = history_->violations, .pages = history_->pages};
+  outcome out{.violations = history_->violations, .undecided = {}, .pages = history_->pages};
   for (const auto& [key, operations] : history_->operations) {
     ++out.keys;
     switch (sim::check_linearizable(operations)) {
     case sim::verdict::linearizable: break;
-    case sim::verdict::undecided: ++out.undecided; break;
+    case sim::verdict::undecided:
+      out.undecided.push_back("key " + key + " is undecided:\n" + sim::describe(operations));
+      break;
     case sim::verdict::violation:
       out.violations.push_back("key " + key + ":\n" + sim::describe(sim::first_violation(operations)));
     }
@@ -48,7 +50,7 @@ workload::outcome workload::end(std::chrono::seconds patience) {
 std::string describe(const workload::outcome& what) {
   return std::to_string(what.operations) + " operations on " + std::to_string(what.keys) + " keys, " +
          (what.pages == 0 ? "" : std::to_string(what.pages) + " pages scanned, ") + std::to_string(what.unknown) +
-         " unknown, " + std::to_string(what.refused) + " refused, " + std::to_string(what.undecided) +
+         " unknown, " + std::to_string(what.refused) + " refused, " + std::to_string(what.undecided.size()) +
          " keys undecided; longest without an answer " + std::to_string(what.longest_gap.count()) + " ms";
 }
 

@@ -32,7 +32,9 @@ public:
     /// Keys whose history no single copy could have answered, each with the shortest beginning that shows it; and
     /// what watches did wrong.
     std::vector<std::string> violations;
-    std::size_t operations = 0, keys = 0, unknown = 0, refused = 0, undecided = 0, pages = 0;
+    /// Keys for which the search gave up, each with its history. They may be violations, too.
+    std::vector<std::string> undecided;
+    std::size_t operations = 0, keys = 0, unknown = 0, refused = 0, pages = 0;
     std::chrono::milliseconds longest_gap{};
   };
   /// Ends the load, reads every key once more, and looks whether all of it holds together. Throws std::runtime_error
