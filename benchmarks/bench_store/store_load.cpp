@@ -27,8 +27,8 @@ using store::table;
 constexpr auto deadline = 20s;
 
 constexpr auto first_fresh_key = std::uint64_t{1} << 40;
-/// Keys of earlier loads are there: each begins with a number nobody had.
-std::atomic<std::uint64_t> fresh_key{first_fresh_key};
+/// Keys of earlier loads are there: each begins with a number nobody had. One load runs at a time.
+std::uint64_t fresh_key = first_fresh_key;
 
 constexpr store::lease_id churn_lease = 2;
 constexpr auto merge_thread = "rocksdb:low";
@@ -55,7 +55,7 @@ public:
   struct shared {
     histogram latency;
     std::vector<load_second> seconds;
-    std::atomic<std::uint64_t> operations{0}, failures{0};
+    std::uint64_t operations = 0, failures = 0;
     /// By key, from `first_key`: acknowledged.
     std::vector<bool> acknowledged;
     std::uint64_t first_key = 0;
@@ -69,7 +69,7 @@ public:
   loader(caf::actor_config& config, caf::actor client, const load_plan& plan, std::shared_ptr<shared> out, bool keep)
       : runtime::observed_actor{config, "load", "load"}, plan_{plan},
         store_{*this, std::move(client), {.deadline = deadline}}, out_{std::move(out)}, keep_{keep},
-        last_(plan.clients) {}
+        clients_(plan.clients) {}
 
   caf::behavior make_behavior() override {
     out_->first_key = fresh_key;
@@ -84,10 +84,17 @@ public:
   }
 
 private:
+  /// Here and not in the callback, which then needs no memory of its own.
+  struct client_state {
+    /// Of its request: the number of the first key, and from when its time counts.
+    std::uint64_t first = 0;
+    clock::time_point due{}, last_answer{};
+  };
+
   void begin_all() {
     out_->began = due_ = clock::now();
     until_ = due_ + plan_.time;
-    std::ranges::fill(last_, due_);
+    std::ranges::fill(clients_, client_state{.last_answer = due_});
     for (std::size_t client = 0; client < plan_.clients; ++client)
       go_on(client, due_);
     if (plan_.rate > 0)
@@ -148,7 +155,7 @@ private:
   void begin(std::size_t client, clock::time_point now) {
     store::batch operations;
     operations.reserve(plan_.batch);
-    const auto first = fresh_key.fetch_add(plan_.batch);
+    const auto first = std::exchange(fresh_key, fresh_key + plan_.batch);
     for (std::uint64_t n = first; n < first + plan_.batch; ++n)
       switch (plan_.op) {
       case operation::put_if_absent:
@@ -167,20 +174,23 @@ private:
       }
       }
     ++under_way_;
-    store_.execute(std::move(operations), [this, client, first, now](const auto& results) {
+    clients_[client].first = first;
+    clients_[client].due = now;
+    store_.execute(std::move(operations), [this, client](const auto& results) {
       --under_way_;
+      auto& state = clients_[client];
       const auto came = clock::now();
       if (plan_.op != operation::watch)
-        record(now, came);
+        record(state.due, came);
       if (!results || std::ranges::count(*results, store::op_code::no_such_lease, &store::op_result::code) > 0) {
         out_->failures += plan_.batch;
       } else {
         out_->operations += results->size();
-        out_->longest_gap = std::max(out_->longest_gap, came - last_[client]);
-        last_[client] = came;
+        out_->longest_gap = std::max(out_->longest_gap, came - state.last_answer);
+        state.last_answer = came;
         if (keep_)
           for (std::size_t i = 0; i < results->size(); ++i)
-            acknowledge(first + i);
+            acknowledge(state.first + i);
       }
       go_on(client, came);
     });
@@ -209,7 +219,7 @@ private:
   actors::actor_store store_;
   const std::shared_ptr<shared> out_;
   const bool keep_;
-  std::vector<clock::time_point> last_;
+  std::vector<client_state> clients_;
   clock::time_point until_{};
   std::size_t under_way_ = 0;
   std::vector<std::size_t> idle_;
