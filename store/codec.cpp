@@ -8,13 +8,22 @@ namespace {
 
 using namespace codec_parts;
 
-op_result read_result(wire::OpResult::Reader in) {
+/// In its place: to move an entry there took as long as to read it.
+void read_result(wire::OpResult::Reader in, op_result& out) {
   if (in.getCode() > static_cast<std::uint8_t>(op_code::no_such_lease))
     throw refused{store_error::invalid};
-  op_result out{static_cast<op_code>(in.getCode())};
-  if (in.hasEntry())
-    out.found = read_entry(in.getEntry());
-  return out;
+  out.code = static_cast<op_code>(in.getCode());
+  if (!in.hasEntry())
+    return;
+  const auto row = in.getEntry();
+  const auto value = text_at(row.getValue());
+  if (value.size() > limits::value_bytes)
+    throw refused{store_error::too_large};
+  auto& found = out.found.emplace();
+  found.table = read_table(row.getTable());
+  found.value = value;
+  found.version = row.getVersion();
+  found.lease = row.getLease();
 }
 
 watch_record read_record(wire::WatchRecord::Reader in) {
@@ -271,7 +280,7 @@ expected<node_batch_reply, store_error> decode_batch_reply(byte_view in) {
     batch_outcome out;
     out.results.reserve(read_size(list, limits::batch_operations));
     for (const auto result : list)
-      out.results.push_back(read_result(result));
+      read_result(result, out.results.emplace_back());
     out.cut = root.getCut();
     if (out.cut != 0 && out.cut >= out.results.size())
       throw refused{store_error::invalid};

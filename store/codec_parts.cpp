@@ -87,10 +87,9 @@ std::string text(capnp::Data::Reader in, std::size_t limit) {
 }
 
 table read_table(std::uint8_t in) {
-  for (const auto candidate : all_tables)
-    if (static_cast<std::uint8_t>(candidate) == in)
-      return candidate;
-  throw refused{store_error::invalid};
+  if (!is_table(static_cast<table>(in)))
+    throw refused{store_error::invalid};
+  return static_cast<table>(in);
 }
 
 slot_id read_slot(std::uint16_t in) {

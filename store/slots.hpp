@@ -4,6 +4,8 @@
 #include "base/hash.hpp"
 #include "store/types.hpp"
 
+#include <bit>
+
 namespace glocal::store {
 
 /// Enough that a slot is a small unit to move (0.4 % of the keys), few enough that an actor each costs nothing.
@@ -12,7 +14,9 @@ inline constexpr slot_id default_slot_count = 256;
 /// Slot of `key` in `in`. XXH3 with the table as seed, so that equal keys of two tables are spread.
 /// REQUIRES: slot_count > 0. Cost: about 5 ns.
 [[nodiscard]] inline slot_id slot_of(table in, std::string_view key, slot_id slot_count = default_slot_count) noexcept {
-  return static_cast<slot_id>(hash_text(key, static_cast<std::uint64_t>(in)) % slot_count);
+  const auto hash = hash_text(key, static_cast<std::uint64_t>(in));
+  // The same remainder without a division, which takes Skylake up to 90 cycles.
+  return static_cast<slot_id>(std::has_single_bit(slot_count) ? hash & (slot_count - 1U) : hash % slot_count);
 }
 
 /// Where a scan goes on: in `slot` after key `after` (from its first key when empty).

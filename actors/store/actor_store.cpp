@@ -1,5 +1,7 @@
 #include "actors/store/actor_store.hpp"
 
+#include "base/prefetch.hpp"
+
 #include <caf/sec.hpp>
 #include <caf/send.hpp>
 
@@ -34,21 +36,21 @@ actor_store::~actor_store() {
 }
 
 void actor_store::execute(glocal::store::batch operations, batch_callback done) {
-  add_call(std::move(operations), false).done = std::move(done);
+  add_call(std::move(operations), std::move(done), nullptr);
 }
 
 void actor_store::execute_in_parts(glocal::store::batch operations, part_callback each) {
-  add_call(std::move(operations), true).each = std::move(each);
+  add_call(std::move(operations), nullptr, std::move(each));
 }
 
-actor_store::open_call& actor_store::add_call(glocal::store::batch&& operations, bool in_parts) {
+void actor_store::add_call(glocal::store::batch&& operations, batch_callback&& done, part_callback&& each) {
   if (unsent_.empty()) {
     due_ = self_.clock().now() + options_.deadline + grace;
     self_.send(&self_, messages::send_calls{});
+    unsent_.reserve(usual_calls_);
   }
-  calls_.push_back({{}, {}, operations.size(), due_});
-  unsent_.push_back({first_call_ + calls_.size() - 1, std::move(operations), in_parts});
-  return calls_.back();
+  calls_.push_back({std::move(done), std::move(each), operations.size(), due_});
+  unsent_.push_back({next_call_++, std::move(operations), calls_.back().each != nullptr});
 }
 
 /// A time-out of CAF's for each call would cost more than the rest of it.
@@ -56,6 +58,7 @@ void actor_store::send_calls() {
   if (unsent_.empty())
     return;
   const auto first = unsent_.front().id, last = unsent_.back().id;
+  usual_calls_ = unsent_.size();
   self_
       .request(
           client_, caf::infinite,
@@ -69,37 +72,53 @@ void actor_store::send_calls() {
     self_.delayed_send(&self_, grace, messages::check_calls{});
 }
 
-bool actor_store::is_open(std::uint64_t call) const noexcept {
-  return call >= first_call_ && call - first_call_ < calls_.size();
+actor_store::open_call* actor_store::find(std::uint64_t call) noexcept {
+  return call >= first_call_ && call < next_call_ ? &calls_[call - first_call_] : nullptr;
 }
 
-actor_store::open_call actor_store::end_call(std::uint64_t call) {
-  auto out = std::exchange(calls_[call - first_call_], {});
+template <class Callback>
+Callback actor_store::end_with(Callback& of_call) {
+  auto out = std::exchange(of_call, nullptr);
   for (; !calls_.empty() && calls_.front().has_ended(); ++first_call_)
     calls_.pop_front();
   return out;
 }
 
-void actor_store::finish(std::uint64_t call, glocal::store::batch_reply reply) {
-  if (!is_open(call))
+void actor_store::finish(std::uint64_t call, glocal::store::batch_reply&& reply) {
+  auto* known = find(call);
+  if (known == nullptr)
     return;
-  const auto ended = end_call(call);
-  if (ended.done)
-    ended.done(std::move(reply));
-  else if (ended.each)
-    ended.each({}, std::move(reply));
+  if (known->done)
+    end_with(known->done)(std::move(reply));
+  else if (known->each)
+    end_with(known->each)({}, std::move(reply));
 }
 
 void actor_store::finish_part(messages::executed_all::answer& part) {
-  if (!is_open(part.call))
+  auto* known = find(part.call);
+  if (known == nullptr || !known->each)
     return;
-  auto& call = calls_[part.call - first_call_];
-  if (call.open > part.places.size()) {
-    call.open -= part.places.size();
-    return call.each(part.places, std::move(part.reply)); // more calls do not move this one
+  if (known->open <= part.places.size())
+    return end_with(known->each)(part.places, std::move(part.reply));
+  known->open -= part.places.size();
+  known->each(part.places, std::move(part.reply)); // more calls do not move this one
+}
+
+void actor_store::finish_all(std::span<messages::executed_all::answer> answers) {
+  constexpr std::size_t ahead = 6; // 2 % more gets of 1,024 clients, 9 % of 4,096
+  for (std::size_t i = 0; i < answers.size(); ++i) {
+    if (i + ahead < answers.size()) {
+      const auto& later = answers[i + ahead];
+      if (const auto* call = find(later.call))
+        prefetch_piece(call, sizeof *call);
+      if (later.reply && !later.reply->empty())
+        prefetch_piece(later.reply->data(), sizeof later.reply->front());
+    }
+    if (auto& each = answers[i]; each.places.empty())
+      finish(each.call, std::move(each.reply));
+    else
+      finish_part(each);
   }
-  if (const auto ended = end_call(part.call); ended.each)
-    ended.each(part.places, std::move(part.reply));
 }
 
 void actor_store::end_overdue() {
@@ -163,11 +182,7 @@ void actor_store::lease(glocal::store::lease_id id, std::chrono::milliseconds tt
 caf::message_handler actor_store::handler() {
   return {
       [this](messages::executed_all& done) {
-        for (auto& each : done.replies)
-          if (each.places.empty())
-            finish(each.call, std::move(each.reply));
-          else
-            finish_part(each);
+        finish_all(done.replies);
         send_calls(); // before the client hears that this is done, and begins its next round
       },
       [this](messages::send_calls) { send_calls(); },

@@ -77,13 +77,17 @@ private:
 
     [[nodiscard]] bool has_ended() const noexcept { return !done && !each; }
   };
-  open_call& add_call(glocal::store::batch&& operations, bool in_parts);
+  void add_call(glocal::store::batch&& operations, batch_callback&& done, part_callback&& each);
   void send_calls();
   glocal::store::watch_id open(store_messages::watch_open request, watch_callback on_event);
-  [[nodiscard]] bool is_open(std::uint64_t call) const noexcept;
-  open_call end_call(std::uint64_t call);
-  void finish(std::uint64_t call, glocal::store::batch_reply reply);
+  /// Null when it is forgotten.
+  [[nodiscard]] open_call* find(std::uint64_t call) noexcept;
+  /// Ends the call that has this callback. It is the caller's to call.
+  template <class Callback>
+  [[nodiscard]] Callback end_with(Callback& of_call);
+  void finish(std::uint64_t call, glocal::store::batch_reply&& reply);
   void finish_part(store_messages::executed_all::answer& part);
+  void finish_all(std::span<store_messages::executed_all::answer> answers);
   /// Ends calls that a client which is gone or stuck will not answer.
   void end_overdue();
   void lease(glocal::store::lease_id id, std::chrono::milliseconds ttl, glocal::store::lease_action action,
@@ -92,12 +96,14 @@ private:
   caf::event_based_actor& self_;
   caf::actor client_;
   options options_;
-  /// From the oldest that is open on; its number, and when those of this turn are due.
+  /// From the oldest that is open on; its number and the next one's, and when those of this turn are due.
   std::deque<open_call> calls_;
-  std::uint64_t first_call_ = 1;
+  std::uint64_t first_call_ = 1, next_call_ = 1;
   glocal::store::timestamp due_{};
   /// Of this turn.
   std::vector<store_messages::execute_all::call> unsent_;
+  /// Of the turn before: the next one mostly has as many.
+  std::size_t usual_calls_ = 0;
   bool check_armed_ = false;
   glocal::store::watch_id next_watch_ = 1;
   /// Shared with a running callback, which may end its own watch.

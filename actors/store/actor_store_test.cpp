@@ -74,3 +74,51 @@ TEST_CASE_METHOD(store_cluster,
     CHECK(state("store client", "open_operations") == "0");
   }
 }
+
+TEST_CASE_METHOD(store_cluster, "the client keeps a caller until it has been answered, and no longer") {
+  const auto outcome = GENERATE(as<std::string>{}, "served", "timed out", "refused at once");
+  CAPTURE(outcome);
+  if (outcome == "timed out")
+    sim.network().set_faults([](const runtime::frame_event&) -> runtime::frame_verdict { return {true, 0ms}; });
+  std::size_t answers = 0;
+  auto asker = sim.system().spawn([&](caf::event_based_actor*) -> caf::behavior {
+    return {[&](const store_messages::executed_all& done) { answers += done.replies.size(); }};
+  });
+  const auto is_there = [weak = caf::actor_cast<caf::weak_actor_ptr>(asker)] { return weak.lock() != nullptr; };
+  store_messages::execute_all request{std::exchange(asker, {}), {}, 1s};
+  for (const auto* node : {"s1", "s2"})
+    request.calls.push_back(
+        {request.calls.size(),
+         {store::get_op{table::user, outcome == "refused at once" ? std::string{} : key_at(node, table::user)}}});
+  caf::anon_send(client, std::move(request));
+  sim.advance(deadline);
+  CHECK(answers == 2);
+  CHECK_FALSE(is_there());
+}
+
+TEST_CASE_METHOD(store_cluster, "among many open reads, few do not follow a request that is under way") {
+  const store::get_op get{table::paths, key_at("s2", table::paths)};
+  int requests = 0, answers = 0;
+  sim.network().set_faults([&](const runtime::frame_event& frame) -> runtime::frame_verdict {
+    requests += frame.from == "e1" && frame.kind == static_cast<std::uint16_t>(store::frame_kind::batch_request);
+    return {false, frame.to == "e1" ? 100ms : 0ms};
+  });
+  const auto ask = [&](std::size_t reads) {
+    user->execute(store::batch(reads, get), [&](const store::batch_reply& reply) { answers += reply ? 1 : 0; });
+    sim.run();
+  };
+  const std::size_t open = GENERATE(100, 1000);
+  ask(open);
+  ask(1);
+  CHECK(requests == (open == 100 ? 2 : 1));
+  SECTION("until they are more") {
+    ask(300);
+    CHECK(requests == (open == 100 ? 3 : 2));
+  }
+  SECTION("for 10 ms at most") {
+    sim.advance(10ms);
+    CHECK(requests == 2);
+    sim.advance(150ms);
+    CHECK(answers == 2);
+  }
+}

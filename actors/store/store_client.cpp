@@ -1,6 +1,7 @@
 #include "actors/store/store_client.hpp"
 
 #include "actors/store/frames.hpp"
+#include "base/prefetch.hpp"
 #include "store/repeated_write.hpp"
 
 #include <algorithm>
@@ -21,6 +22,8 @@ namespace {
 /// While no more operations than this are open, they wait for no round, and so many requests may be under way to a
 /// node. Rounds of fewer make groups that logs sync by the beat, and would often miss one.
 constexpr std::size_t few_operations = 30, small_flights = 3;
+/// With more than this, a request does not follow another one to the same node while it is small.
+constexpr std::size_t many_operations = 512;
 constexpr auto silence = request_round::longest;
 
 /// What a transport error means to a caller of the store, and whether the request may have been carried out.
@@ -70,13 +73,18 @@ caf::behavior store_client::make_behavior() {
   return {
       [this](messages::execute& request) {
         auto promise = make_response_promise();
-        execute(std::move(request.operations), request.within, {promise, {}, 0, false, request.shares_leases},
+        execute(std::move(request.operations), request.within,
+                {.promise = std::make_unique<caf::response_promise>(promise), .shares_leases = request.shares_leases},
                 request.at_most_once);
         return promise;
       },
       [this](messages::execute_all& request) {
+        if (request.calls.empty())
+          return;
+        auto& among = recipients_[request.caller.id()];
+        among.actor = request.caller;
         for (auto& call : request.calls)
-          execute(std::move(call.operations), request.within, {{}, request.caller, call.id, call.in_parts});
+          execute(std::move(call.operations), request.within, {{}, &among, call.id, call.in_parts});
       },
       [this](messages::scan& request) { return scan(request); },
       [this](const messages::lease& request) { return lease(request); },
@@ -131,38 +139,34 @@ void store_client::execute(store::batch&& operations, std::chrono::milliseconds 
   auto* owner = idle_calls_.back();
   idle_calls_.pop_back();
   owner->who = std::move(who);
-  owner->open = operations.size();
-  owner->results.resize(owner->who.in_parts ? 0 : owner->open);
+  owner->operations = std::move(operations);
+  const auto& asked = owner->operations;
+  owner->open = asked.size();
   owner->started = now();
   owner->deadline = owner->started + within;
-  owner->patience = at_most_once && std::ranges::any_of(operations, is_write) ? within : std::chrono::milliseconds{};
-  owner->is_bulk = std::ranges::any_of(operations, [](const auto& op) { return is_bulk(table_of(op)); });
+  owner->patience = at_most_once && std::ranges::any_of(asked, is_write) ? within : std::chrono::milliseconds{};
+  owner->is_bulk = std::ranges::any_of(asked, [](const auto& op) { return is_bulk(table_of(op)); });
   owner->has_begun = false;
   ++calls_;
   operations_ += owner->open;
   open_operations_ += owner->open;
-  for (std::size_t i = 0; i < operations.size(); ++i) {
-    auto& op = operations[i];
-    const auto slot = store::slot_of(table_of(op), key_of(op), settings_.ring->slot_count());
-    line_up({owner, i, std::move(op), slot});
-  }
+  if (owner->who.among != nullptr)
+    ++owner->who.among->open_calls;
+  for (std::uint32_t i = 0; i < asked.size(); ++i)
+    line_up({owner, i, store::slot_of(table_of(asked[i]), key_of(asked[i]), settings_.ring->slot_count())});
   wake_flush();
 }
 
-void store_client::answer(caller& who, store::batch_reply reply, std::vector<std::uint32_t> places) {
-  if (!who.actor)
-    return who.promise.deliver(messages::executed{std::move(reply)});
-  // Those of one flight are mostly of one caller.
-  if (answers_.empty() || answers_.back().first != who.actor) {
-    const auto known = std::ranges::find(
-        answers_, who.actor, [](const auto& each) -> const auto& { return each.first; });
-    if (known != answers_.end())
-      std::iter_swap(known, answers_.end() - 1);
-    else
-      answers_.push_back({who.actor, {}});
+void store_client::answer(caller& who, store::batch_reply&& reply, std::vector<std::uint32_t>&& places) {
+  if (who.promise)
+    return who.promise->deliver(messages::executed{std::move(reply)});
+  auto& replies = who.among->untold.replies;
+  if (replies.empty()) {
+    replies.reserve(who.among->open_calls / lanes_.size() + 1); // about what one node's answer ends
+    answered_.push_back(who.among);
+    wake_flush();
   }
-  answers_.back().second.replies.push_back({who.id, std::move(reply), std::move(places)});
-  wake_flush();
+  replies.push_back({who.id, std::move(reply), std::move(places)});
 }
 
 void store_client::wake_flush() {
@@ -172,8 +176,12 @@ void store_client::wake_flush() {
 }
 
 void store_client::flush() {
-  for (auto& [who, replies] : std::exchange(answers_, {}))
-    tell(who, std::move(replies));
+  for (auto* each : answered_) {
+    tell(each->actor, std::exchange(each->untold, {}));
+    if (each->open_calls == 0)
+      recipients_.erase(each->actor.id());
+  }
+  answered_.clear();
   for (std::size_t node = 0; node < lanes_.size(); ++node) {
     auto& lane = lanes_[node];
     for (admit_deferred(lane); !lane.queue.empty() && may_send(node); admit_deferred(lane))
@@ -209,7 +217,12 @@ bool store_client::goes_in_rounds(const lane::waiting_flight& next) const {
 
 bool store_client::may_send(std::size_t node) const {
   const auto& to = lanes_[node];
-  if (to.flights < small_flights && !goes_in_rounds(to.queue.front()))
+  const auto& next = to.queue.front();
+  // With its confirmation, a request of reads costs the nodes as much as 300 gets in it. Changed within one run, 1,024
+  // clients get 8 % more when it waits for half of its node's share; 256 would get 4 % less.
+  const bool is_large_enough = to.flights == 0 || to.queue.size() > 1 || open_operations_ <= many_operations ||
+                               2 * next.items->size() * lanes_.size() >= open_operations_;
+  if (to.flights < small_flights && is_large_enough && !goes_in_rounds(next))
     return true;
   if (to.flights > 0)
     return to.flights < settings_.max_flights && now() - to.sent >= silence;
@@ -240,7 +253,7 @@ void store_client::send_flight(std::size_t node) {
   std::vector<store::operation_view> operations;
   operations.reserve(items->size());
   for (const auto& one : *items)
-    operations.push_back(view_of(one.op));
+    operations.push_back(view_of(one.op()));
   ++lane.flights;
   lane.usual = items->size();
   lane.sent = begun;
@@ -341,19 +354,20 @@ void store_client::land(std::size_t node, const flight& items, const runtime::wi
   find_overtaken(std::span{*items}.subspan(whole), std::span{outcome.results}.subspan(whole));
   find_overtaken_puts(*items, outcome.results);
   for (std::size_t i = 0; i < items->size(); ++i) {
+    send_for(std::span{*items}.subspan(i));
     auto& one = (*items)[i];
     auto& result = outcome.results[i];
     if (one.has_left())
       continue;
     if (const auto fault = elsewhere.find(one.slot); fault != elsewhere.end()) {
       one.repeated |= fault->second.why == store_error::timeout;
-      turn_back(std::move(one), node, fault->second.why, fault->second.at_once);
-    } else if (i < whole || !result.found || has_changed_row(one.op, result)) {
-      finish(std::move(one), std::move(result), node);
+      turn_back(one, node, fault->second.why, fault->second.at_once);
+    } else if (i < whole || !result.found || has_changed_row(one.op(), result)) {
+      finish(one, std::move(result), node);
     } else if (one.is_overtaken || one.owner->found_bytes > store::limits::found_bytes) {
       fail(one, store_error::too_large);
     } else {
-      line_up(std::move(one));
+      line_up(one);
     }
   }
   for (auto* each : parts_)
@@ -361,12 +375,27 @@ void store_client::land(std::size_t node, const flight& items, const runtime::wi
   parts_.clear();
 }
 
+/// Their calls were made a round trip ago, and have left the cache: 1 % more gets of 1,024 clients, 13 % of 4,096. Each
+/// step reads what the one before has sent for.
+void store_client::send_for(std::span<const item> next) noexcept {
+  constexpr std::size_t step = 4;
+  const auto is_there = [&](std::size_t place) { return place < next.size() && !next[place].has_left(); };
+  if (is_there(3 * step))
+    prefetch_piece(next[3 * step].owner, sizeof(call));
+  if (is_there(2 * step))
+    prefetch_piece(&next[2 * step].op(), sizeof(store::operation));
+  if (is_there(step))
+    prefetch_line(key_of(next[step].op()).data());
+}
+
 void store_client::find_overtaken(std::span<item> items, std::span<const store::op_result> results) {
   std::set<std::tuple<const call*, store::table, std::string_view>> changed;
   for (auto i = items.size(); i-- > 0;) {
     auto& one = items[i];
-    const std::tuple<const call*, store::table, std::string_view> row{one.owner, table_of(one.op), key_of(one.op)};
-    if (has_changed_row(one.op, results[i]))
+    if (one.has_left())
+      continue;
+    const std::tuple<const call*, store::table, std::string_view> row{one.owner, table_of(one.op()), key_of(one.op())};
+    if (has_changed_row(one.op(), results[i]))
       changed.insert(row);
     else
       one.is_overtaken = changed.contains(row);
@@ -380,36 +409,36 @@ void store_client::crash(std::size_t node, const flight& items, store_error why,
   for (auto& one : *items) {
     one.repeated |= may_have_happened;
     if (!one.has_left())
-      turn_back(std::move(one), node, why, false);
+      turn_back(one, node, why, false);
   }
 }
 
-void store_client::turn_back(item&& one, std::size_t node, store_error why, bool at_once) {
+void store_client::turn_back(item one, std::size_t node, store_error why, bool at_once) {
   if (auto& window = lanes_[node].window; why == store_error::overloaded)
-    window.refused(window.amount_of(1, payload_bytes(one.op)), now());
-  again(std::move(one), why, at_once);
+    window.refused(window.amount_of(1, payload_bytes(one.op())), now());
+  again(one, why, at_once);
 }
 
-void store_client::again(item&& one, store_error why, bool at_once) {
+void store_client::again(item one, store_error why, bool at_once) {
   // After a few redirections in a row nobody knows better: wait for it.
   at_once = at_once && ++one.redirects % 4 != 0;
   const bool lost =
-      (is_write(one.op) && is_volatile(table_of(one.op))) || (one.repeated && one.owner->patience.count() > 0);
+      (is_write(one.op()) && is_volatile(table_of(one.op()))) || (one.repeated && one.owner->patience.count() > 0);
   // A node takes its time to shed, and a deadline amid that would leave the outcome unknown.
   const auto to_shed = why == store_error::overloaded ? settings_.attempt_timeout / 2 : 0ms;
   if (lost || one.owner->deadline <= now() + (at_once ? 0ms : settings_.retry_pause) + to_shed)
     return fail(one, one.repeated ? store_error::timeout : why);
   ++retries_;
   if (at_once) {
-    line_up(std::move(one));
+    line_up(one);
     return wake_flush();
   }
-  paused_.push_back(std::move(one));
+  paused_.push_back(one);
   if (!std::exchange(pause_armed_, true))
     later([this] {
       pause_armed_ = false;
       for (auto& each : std::exchange(paused_, {}))
-        line_up(std::move(each));
+        line_up(each);
       wake_flush();
     });
 }
@@ -418,32 +447,38 @@ void store_client::later(std::function<void()> what) {
   delayed_send(this, settings_.retry_pause, messages::run{std::move(what)});
 }
 
-void store_client::finish(item&& one, store::op_result result, std::size_t node) {
+void store_client::finish(item one, store::op_result&& result, std::size_t node) {
   routes_[one.slot].in_vain = 0;
   if (one.repeated) {
-    const auto outcome = outcome_of_repeated(one.op, result);
+    const auto outcome = outcome_of_repeated(one.op(), result);
     if (!outcome)
       return fail(one, store_error::timeout);
     result.code = *outcome;
   }
   if (result.code == store::op_code::no_such_lease && !one.regranted && !one.is_overtaken) {
-    if (fresh(lease_of(one.op)))
-      return regrant(std::move(one), node);
+    if (fresh(lease_of(one.op())))
+      return regrant(one, node);
     if (one.owner->who.shares_leases)
-      return regrant_shared(std::move(one), node);
+      return regrant_shared(one, node);
   }
   auto& owner = *one.owner;
   if (result.found) {
     owner.found_bytes += result.found->value.size();
-    complete(result, one.op);
+    complete(result, one.op());
   }
   if (!owner.who.in_parts) {
-    owner.results[one.place] = std::move(result);
+    // Not when the call began: that memory would have left the cache by now.
+    if (owner.operations.size() == 1) {
+      owner.results.push_back(std::move(result));
+    } else {
+      owner.results.resize(owner.operations.size());
+      owner.results[one.place] = std::move(result);
+    }
     return settle(owner);
   }
   if (owner.places.empty())
     parts_.push_back(&owner);
-  owner.places.push_back(static_cast<std::uint32_t>(one.place));
+  owner.places.push_back(one.place);
   owner.results.push_back(std::move(result));
   --open_operations_;
   --owner.open;
@@ -457,7 +492,7 @@ void store_client::answer_part(call& of) {
     put_back(of);
 }
 
-void store_client::fail(item& one, store_error why) {
+void store_client::fail(const item& one, store_error why) {
   auto& owner = *one.owner;
   if (!owner.who.in_parts) {
     if (owner.fault != store_error::timeout) // what is unknown stays so
@@ -465,7 +500,7 @@ void store_client::fail(item& one, store_error why) {
     return settle(owner);
   }
   ++failures_;
-  answer(owner.who, unexpected{why}, {static_cast<std::uint32_t>(one.place)});
+  answer(owner.who, unexpected{why}, {one.place});
   --open_operations_;
   if (--owner.open == 0 && owner.places.empty())
     put_back(owner);
@@ -492,7 +527,10 @@ void store_client::settle(call& done) {
 }
 
 void store_client::put_back(call& done) {
+  if (done.who.among != nullptr)
+    --done.who.among->open_calls;
   done.who = {};
+  done.operations = store::batch{};
   done.results.clear();
   done.found_bytes = 0;
   done.fault.reset();
@@ -542,6 +580,8 @@ void store_client::on_exit() {
   paused_.clear();
   idle_calls_.clear();
   call_pool_.clear();
+  answered_.clear();
+  recipients_.clear();
   watches_.forget_all();
 }
 

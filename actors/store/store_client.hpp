@@ -78,16 +78,24 @@ public:
   void on_exit() override;
 
 private:
+  /// An actor that makes many calls at once. Known until it has been told of its last one.
+  struct recipient {
+    caf::actor actor;
+    std::size_t open_calls = 0;
+    /// Of this turn.
+    store_messages::executed_all untold{};
+  };
   /// Who waits for a call: for the answer to a request, or for one of many calls it made at once.
   struct caller {
-    caf::response_promise promise;
-    caf::actor actor;
+    std::unique_ptr<caf::response_promise> promise;
+    recipient* among = nullptr;
     std::uint64_t id = 0;
     bool in_parts = false, shares_leases = false;
   };
   /// A caller's batch until all its operations have an outcome.
   struct call {
     caller who;
+    store::batch operations;
     std::vector<store::op_result> results;
     /// Of a caller that is answered in parts: which operations `results` are of. It has not been told of them yet.
     std::vector<std::uint32_t> places;
@@ -102,11 +110,11 @@ private:
     /// Some of it has been admitted.
     bool has_begun = false;
   };
+  /// An operation on its way. It stays in its call, so that this is copied as 24 bytes.
   struct item {
     /// There until this has an outcome.
     call* owner = nullptr;
-    std::size_t place = 0;
-    store::operation op;
+    std::uint32_t place = 0;
     store::slot_id slot = 0;
     /// An earlier attempt may have happened.
     bool repeated = false;
@@ -120,6 +128,8 @@ private:
 
     /// Its caller's time was over while it was under way. It keeps its place, as its result will.
     [[nodiscard]] bool has_left() const noexcept { return owner == nullptr; }
+    /// REQUIRES: it has not left.
+    [[nodiscard]] store::operation& op() const noexcept { return owner->operations[place]; }
   };
   /// Where a slot's primary is thought to be.
   struct route {
@@ -165,15 +175,15 @@ private:
   using lease_callback = std::function<void(store::lease_reply)>;
 
   void execute(store::batch&& operations, std::chrono::milliseconds within, caller who, bool at_most_once = false);
-  void answer(caller& who, store::batch_reply reply, std::vector<std::uint32_t> places = {});
+  void answer(caller& who, store::batch_reply&& reply, std::vector<std::uint32_t>&& places = {});
   void answer_part(call& of);
   /// With those operations of `owner` that end `full`: reads of a later request may overtake the writes of a former.
   static void take_call_along(const call* owner, std::vector<item>& full, lane::waiting_flight& next);
   /// Of puts that were refused for their lease.
   static void find_overtaken_puts(std::span<item> items, std::span<const store::op_result> results);
-  void line_up(item&& one);
+  void line_up(item one);
   [[nodiscard]] bool may_admit(lane& to, const item& one);
-  static void admit(lane& to, item&& one);
+  static void admit(lane& to, item one);
   void admit_deferred(lane& of);
   void review_deferred_later();
   /// Those whose slots have moved follow them; those whose answers would come too late are shed.
@@ -191,12 +201,14 @@ private:
   void give_up_on(std::size_t node, std::uint64_t frame);
   void note_failed(std::size_t node, const flight& items);
   void land(std::size_t node, const flight& items, const runtime::wire_message& reply);
+  /// What the items behind the first of these will look at when they land.
+  static void send_for(std::span<const item> next) noexcept;
   static void find_overtaken(std::span<item> items, std::span<const store::op_result> results);
   void crash(std::size_t node, const flight& items, store::store_error why, bool may_have_happened);
   /// Tries an operation again, at once or after a pause, unless its caller's time is over.
-  void again(item&& one, store::store_error why, bool at_once);
+  void again(item one, store::store_error why, bool at_once);
   /// Likewise, from a request to this node.
-  void turn_back(item&& one, std::size_t node, store::store_error why, bool at_once);
+  void turn_back(item one, std::size_t node, store::store_error why, bool at_once);
   /// A node says the slot is elsewhere. Whether that is worth trying at once.
   bool redirect(store::slot_id slot, std::size_t from, const store::node_name& primary);
   void move_on(store::slot_id slot, std::size_t from);
@@ -212,8 +224,8 @@ private:
   void identify_store();
   void learn_placement(const store::entry& row);
   [[nodiscard]] bool fresh(store::lease_id lease) const;
-  void finish(item&& one, store::op_result result, std::size_t node);
-  void fail(item& one, store::store_error why);
+  void finish(item one, store::op_result&& result, std::size_t node);
+  void fail(const item& one, store::store_error why);
   void fail(const flight& items, store::store_error why);
   void settle(call& done);
   void put_back(call& done);
@@ -227,10 +239,10 @@ private:
   void lease_own(lease_round round, const lease_callback& done);
   void end_term(store::lease_id lease, store::timestamp at);
   void forget_ended_leases();
-  void regrant(item&& one, std::size_t node);
+  void regrant(item one, std::size_t node);
   void grant_shared(lease_round round, const lease_callback& done);
   void renew_shared(store::lease_id id, store::timestamp deadline, const lease_callback& done);
-  void regrant_shared(item&& one, std::size_t node);
+  void regrant_shared(item one, std::size_t node);
   void start(lease_round round);
   void ask_lease(const std::shared_ptr<lease_round>& round, std::size_t node);
   void land(lease_round& round, std::size_t node, store::timestamp asked, const runtime::wire_message& reply) const;
@@ -283,8 +295,9 @@ private:
   std::vector<call*> idle_calls_;
   std::size_t open_operations_ = 0;
   bool flush_pending_ = false, pause_armed_ = false, silence_armed_ = false, review_armed_ = false;
-  /// Answers of this turn, by caller.
-  std::vector<std::pair<caf::actor, store_messages::executed_all>> answers_;
+  std::map<caf::actor_id, recipient> recipients_;
+  /// Those of them that have answers in this turn.
+  std::vector<recipient*> answered_;
   /// Calls with a part to be answered when all of the flight that has landed has been looked at.
   std::vector<call*> parts_;
   /// Wait for the end of the pause that runs.

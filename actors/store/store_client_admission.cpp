@@ -10,13 +10,13 @@
 
 namespace glocal::actors {
 
-void store_client::line_up(item&& one) {
+void store_client::line_up(item one) {
   auto& to = lanes_[node_of(one.slot)];
   if (!one.owner->is_bulk || (to.deferred.empty() && may_admit(to, one)))
-    return admit(to, std::move(one));
+    return admit(to, one);
   if (to.deferred.empty())
     to.defers_since = now();
-  to.deferred.push_back(std::move(one));
+  to.deferred.push_back(one);
   review_deferred_later();
 }
 
@@ -34,19 +34,19 @@ void store_client::take_call_along(const call* owner, std::vector<item>& full, l
   const auto own =
       std::find_if(full.rbegin(), full.rend(), [&](const item& each) { return each.owner != owner; }).base();
   for (auto& each : std::span{own, full.end()}) {
-    next.bytes += payload_bytes(each.op);
-    next.has_writes |= is_write(each.op);
-    next.items->push_back(std::move(each));
+    next.bytes += payload_bytes(each.op());
+    next.has_writes |= is_write(each.op());
+    next.items->push_back(each);
   }
   full.erase(own, full.end());
 }
 
-void store_client::admit(lane& to, item&& one) {
+void store_client::admit(lane& to, item one) {
   to.admitted = one.owner;
   one.owner->has_begun = true;
-  const auto bytes = payload_bytes(one.op);
+  const auto bytes = payload_bytes(one.op());
   const auto patience = one.owner->patience;
-  const bool steers = table_of(one.op) == store::table::placement;
+  const bool steers = table_of(one.op()) == store::table::placement;
   auto last = std::find_if(to.queue.rbegin(), to.queue.rend(),
                            [&](const auto& each) { return each.patience == patience && each.steers == steers; });
   if (last == to.queue.rend() || last->items->size() == store::limits::batch_operations ||
@@ -59,13 +59,13 @@ void store_client::admit(lane& to, item&& one) {
     last = to.queue.rbegin();
   }
   last->bytes += bytes;
-  last->has_writes |= is_write(one.op);
-  last->items->push_back(std::move(one));
+  last->has_writes |= is_write(one.op());
+  last->items->push_back(one);
 }
 
 void store_client::admit_deferred(lane& of) {
   for (; !of.deferred.empty() && may_admit(of, of.deferred.front()); of.deferred.pop_front())
-    admit(of, std::move(of.deferred.front()));
+    admit(of, of.deferred.front());
 }
 
 void store_client::review_deferred_later() {
@@ -87,7 +87,7 @@ void store_client::review_deferred(std::size_t node) {
   std::erase_if(from.deferred, [&](item& one) {
     if (node_of(one.slot) == node || one.owner->deadline <= now())
       return false;
-    line_up(std::move(one));
+    line_up(one);
     return true;
   });
   // What is tried again has no time to wait for its turn twice.

@@ -123,14 +123,13 @@ void store_client::forget_ended_leases() {
 }
 
 /// The node was started, or became primary, after the lease was granted.
-void store_client::regrant(item&& one, std::size_t node) {
+void store_client::regrant(item one, std::size_t node) {
   one.regranted = true;
-  const auto id = lease_of(one.op);
-  const auto held = std::make_shared<item>(std::move(one));
-  const auto repeat = [this, held] { again(std::move(*held), store_error::unavailable, true); };
+  const auto id = lease_of(one.op());
+  const auto repeat = [this, one] { again(one, store_error::unavailable, true); };
   ask(
       node, frame_kind::lease_request, store::encode(store::lease_request::again(id, leases_.at(id).ttl)),
-      held->owner->deadline, [repeat](const runtime::wire_message&) { repeat(); },
+      one.owner->deadline, [repeat](const runtime::wire_message&) { repeat(); },
       [repeat](store_error, bool) { repeat(); });
 }
 
@@ -169,20 +168,20 @@ void store_client::renew_shared(store::lease_id id, store::timestamp deadline, c
 }
 
 /// As regrant(), by one renewal for all of a call's operations with that lease.
-void store_client::regrant_shared(item&& one, std::size_t node) {
+void store_client::regrant_shared(item one, std::size_t node) {
   one.regranted = true;
-  const std::pair<const call*, store::lease_id> whose{one.owner, lease_of(one.op)};
+  const std::pair<const call*, store::lease_id> whose{one.owner, lease_of(one.op())};
   auto& waiting = without_lease_[whose];
-  waiting.push_back(std::move(one));
+  waiting.push_back(one);
   if (waiting.size() > 1)
     return;
   renew_shared(whose.second, whose.first->deadline, [this, whose, node](store::lease_reply renewed) {
     const auto all = without_lease_.extract(whose);
     for (auto& each : all.mapped())
       if (renewed)
-        again(std::move(each), store_error::unavailable, true);
+        again(each, store_error::unavailable, true);
       else if (renewed.error() == store_error::no_such_lease)
-        finish(std::move(each), {store::op_code::no_such_lease}, node);
+        finish(each, {store::op_code::no_such_lease}, node);
       else
         fail(each, each.repeated ? store_error::timeout : store_error::unavailable);
   });
@@ -266,7 +265,9 @@ void store_client::find_overtaken_puts(std::span<item> items, std::span<const st
   std::set<std::tuple<const call*, store::table, std::string_view>> done;
   for (auto i = items.size(); i-- > 0;) {
     auto& one = items[i];
-    const decltype(done)::key_type row{one.owner, table_of(one.op), key_of(one.op)};
+    if (one.has_left())
+      continue;
+    const decltype(done)::key_type row{one.owner, table_of(one.op()), key_of(one.op())};
     if (results[i].code == refused)
       one.is_overtaken = done.contains(row);
     else

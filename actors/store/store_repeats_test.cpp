@@ -160,6 +160,26 @@ TEST_CASE_METHOD(cluster_with_api, "a request that fails after a caller has left
   CHECK((**replies[1])->front().found->value == "v");
 }
 
+TEST_CASE_METHOD(cluster_with_api, "an answer that is looked at row by row may have rows of a caller who has left") {
+  const auto key = key_at("s2", table::user);
+  const store::get_op get{table::user, key};
+  const std::string large(store::limits::value_bytes, 'v');
+  REQUIRE(op(store::put_op{table::user, key, large})->ok());
+  delay_answers("s2", 300ms);
+  SECTION("it has no room for all values") {
+    const auto replies = start_together({{{get, get, get}, 5s}, {{get}, 50ms}});
+    sim.advance(2s);
+    CHECK(replies[1]->value().error() == store_error::timeout);
+    CHECK(replies[0]->value()->back().found->value == large);
+  }
+  SECTION("it refuses a put for its lease") {
+    const auto replies = start_together({{{store::put_op{table::user, key, "w", 7}}, 5s}, {{get}, 50ms}});
+    sim.advance(2s);
+    CHECK(replies[1]->value().error() == store_error::timeout);
+    CHECK(replies[0]->value()->front().code == op_code::no_such_lease);
+  }
+}
+
 TEST_CASE_METHOD(cluster_with_api, "a caller with less time than a node's answer takes fails alone") {
   const auto key = key_at("s2", table::user);
   REQUIRE(op(store::put_op{table::user, key, "v"})->ok());
