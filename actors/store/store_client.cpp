@@ -19,13 +19,6 @@ using namespace std::chrono_literals;
 
 namespace {
 
-/// While no more operations than this are open, they wait for no round, and so many requests may be under way to a
-/// node. Rounds of fewer make groups that logs sync by the beat, and would often miss one.
-constexpr std::size_t few_operations = 30, small_flights = 3;
-/// With more than this, a request does not follow another one to the same node while it is small.
-constexpr std::size_t many_operations = 512;
-constexpr auto silence = request_round::longest;
-
 /// What a transport error means to a caller of the store, and whether the request may have been carried out.
 struct failed_attempt {
   store_error why;
@@ -175,26 +168,6 @@ void store_client::wake_flush() {
     send(this, flush_atom_v);
 }
 
-void store_client::flush() {
-  for (auto* each : answered_) {
-    tell(each->actor, std::exchange(each->untold, {}));
-    if (each->open_calls == 0)
-      recipients_.erase(each->actor.id());
-  }
-  answered_.clear();
-  for (std::size_t node = 0; node < lanes_.size(); ++node) {
-    auto& lane = lanes_[node];
-    for (admit_deferred(lane); !lane.queue.empty() && may_send(node); admit_deferred(lane))
-      send_flight(node);
-    probe(node);
-    if (!lane.queue.empty() && lane.flights < settings_.max_flights && !std::exchange(silence_armed_, true))
-      delayed_send(this, silence, messages::run{[this] {
-                     silence_armed_ = false;
-                     wake_flush();
-                   }});
-  }
-}
-
 void store_client::tell(const caf::actor& who, messages::executed_all replies) {
   if (!round_.is_recent(now()))
     return send(who, std::move(replies));
@@ -205,28 +178,6 @@ void store_client::tell(const caf::actor& who, messages::executed_all replies) {
   };
   // The round has its own time-out, which costs less.
   request(who, caf::infinite, std::move(replies)).then(go_on, [go_on](const caf::error&) { go_on(); });
-}
-
-/// Who has begun to goes on with fewer: each change costs a sync. Reads need none: in rounds, client and nodes took
-/// turns and were idle a third of the time.
-bool store_client::goes_in_rounds(const lane::waiting_flight& next) const {
-  if (round_.is_recent(now()))
-    return round_.is_open(now()) || (next.has_writes && open_operations_ > few_operations / 3);
-  return next.has_writes && open_operations_ > few_operations;
-}
-
-bool store_client::may_send(std::size_t node) const {
-  const auto& to = lanes_[node];
-  const auto& next = to.queue.front();
-  // With its confirmation, a request of reads costs the nodes as much as 300 gets in it. Changed within one run, 1,024
-  // clients get 8 % more when it waits for half of its node's share; 256 would get 4 % less.
-  const bool is_large_enough = to.flights == 0 || to.queue.size() > 1 || open_operations_ <= many_operations ||
-                               2 * next.items->size() * lanes_.size() >= open_operations_;
-  if (to.flights < small_flights && is_large_enough && !goes_in_rounds(next))
-    return true;
-  if (to.flights > 0)
-    return to.flights < settings_.max_flights && now() - to.sent >= silence;
-  return !round_.holds(node, now()) || to.queue.size() > 1; // a full one has nothing to wait for
 }
 
 void store_client::send_flight(std::size_t node) {

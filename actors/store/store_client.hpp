@@ -21,8 +21,8 @@
 //
 // A deadline is its caller's alone: it neither ends a request that others share, nor says that a node has failed.
 //
-// Files: store_client.cpp; store_client_admission.cpp (what goes into the next request); store_client_routes.cpp (where
-// slots are); store_client_leases.cpp; store_client_scans.cpp.
+// Files: store_client.cpp; store_client_admission.cpp (what the next request has, and when it leaves);
+// store_client_routes.cpp (where slots are); store_client_leases.cpp; store_client_scans.cpp.
 
 #include "actors/store/attempts.hpp"
 #include "actors/store/client_watches.hpp"

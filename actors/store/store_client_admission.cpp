@@ -1,4 +1,6 @@
-// What goes into a store client's next request to a node. Calls in bulk wait here until the node's window has room
+// What goes into a store client's next request to a node, and when it leaves.
+//
+// Calls in bulk wait here until the node's window has room
 // (client_window.hpp), not in the connection: there they would keep leases, watches and each other waiting until nobody
 // is answered in time. What can't be answered in time is shed, before it has cost a link anything.
 
@@ -9,6 +11,58 @@
 #include <utility>
 
 namespace glocal::actors {
+namespace {
+
+/// While no more operations than this are open, they wait for no round, and so many requests may be under way to a
+/// node. Rounds of fewer make groups that logs sync by the beat, and would often miss one.
+constexpr std::size_t few_operations = 30, small_flights = 3;
+/// With more than this, a request does not follow another one to the same node while it is small.
+constexpr std::size_t many_operations = 512;
+constexpr auto silence = request_round::longest;
+
+} // namespace
+
+void store_client::flush() {
+  for (auto* each : answered_) {
+    tell(each->actor, std::exchange(each->untold, {}));
+    if (each->open_calls == 0)
+      recipients_.erase(each->actor.id());
+  }
+  answered_.clear();
+  for (std::size_t node = 0; node < lanes_.size(); ++node) {
+    auto& lane = lanes_[node];
+    for (admit_deferred(lane); !lane.queue.empty() && may_send(node); admit_deferred(lane))
+      send_flight(node);
+    probe(node);
+    if (!lane.queue.empty() && lane.flights < settings_.max_flights && !std::exchange(silence_armed_, true))
+      delayed_send(this, silence, store_messages::run{[this] {
+                     silence_armed_ = false;
+                     wake_flush();
+                   }});
+  }
+}
+
+/// Who has begun to goes on with fewer: each change costs a sync. Reads need none: in rounds, client and nodes took
+/// turns and were idle a third of the time.
+bool store_client::goes_in_rounds(const lane::waiting_flight& next) const {
+  if (round_.is_recent(now()))
+    return round_.is_open(now()) || (next.has_writes && open_operations_ > few_operations / 3);
+  return next.has_writes && open_operations_ > few_operations;
+}
+
+bool store_client::may_send(std::size_t node) const {
+  const auto& to = lanes_[node];
+  const auto& next = to.queue.front();
+  // With its confirmation, a request of reads costs the nodes as much as 300 gets in it. Changed within one run, 1,024
+  // clients get 8 % more when it waits for half of its node's share; 256 would get 4 % less.
+  const bool is_large_enough = to.flights == 0 || to.queue.size() > 1 || open_operations_ <= many_operations ||
+                               2 * next.items->size() * lanes_.size() >= open_operations_;
+  if (to.flights < small_flights && is_large_enough && !goes_in_rounds(next))
+    return true;
+  if (to.flights > 0)
+    return to.flights < settings_.max_flights && now() - to.sent >= silence;
+  return !round_.holds(node, now()) || to.queue.size() > 1; // a full one has nothing to wait for
+}
 
 void store_client::line_up(item one) {
   auto& to = lanes_[node_of(one.slot)];
