@@ -1,8 +1,8 @@
 // What goes into a store client's next request to a node, and when it leaves.
 //
-// Calls in bulk wait here until the node's window has room
-// (client_window.hpp), not in the connection: there they would keep leases, watches and each other waiting until nobody
-// is answered in time. What can't be answered in time is shed, before it has cost a link anything.
+// Calls in bulk wait here until the node's window has room (client_window.hpp), not in the connection: there they would
+// keep leases, watches and each other waiting until nobody is answered in time. What can't be answered in time is shed,
+// before it has cost a link anything.
 
 #include "actors/store/frames.hpp"
 #include "actors/store/store_client.hpp"
