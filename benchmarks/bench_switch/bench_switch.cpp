@@ -324,8 +324,7 @@ int main(int argc, char** argv) {
     std::fprintf(stderr, "bench_switch: DPDK can't start: %zu MB of memory and core 1 are needed\n", memory);
     return 4;
   }
-  auto* buffers = rte_pktmbuf_pool_create("packets", static_cast<unsigned>(most + bench::spare_buffers), 256, 0,
-                                          RTE_MBUF_DEFAULT_BUF_SIZE, SOCKET_ID_ANY);
+  auto* buffers = create_buffer_pool("packets", static_cast<unsigned>(most + bench::spare_buffers));
   if (buffers == nullptr) {
     std::fprintf(stderr, "bench_switch: no memory for %zu packet buffers\n", most + bench::spare_buffers);
     return 4;

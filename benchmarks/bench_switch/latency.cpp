@@ -143,7 +143,7 @@ private:
 };
 
 rte_mempool* make_pool() {
-  return rte_pktmbuf_pool_create("latency", buffers, 256, 0, RTE_MBUF_DEFAULT_BUF_SIZE, SOCKET_ID_ANY);
+  return dataplane::create_buffer_pool("latency", buffers);
 }
 
 std::vector<std::string> testpmd_words(const std::string& sockets) {

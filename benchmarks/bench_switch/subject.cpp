@@ -68,8 +68,7 @@ std::size_t subject::round(std::uint16_t in) {
   std::array<rte_mbuf*, burst> buffers;
   received_packets<burst> packets;
   const auto count = rte_eth_rx_burst(in, 0, buffers.data(), burst);
-  for (std::uint16_t i = 0; i < count; ++i)
-    packets.add(buffers[i], in_port);
+  (void)packets.add_all({buffers.data(), count}, in_port);
   const auto now = now_ns();
   auto frames = packets.view();
   if (trunk_.is_trunk(0))

@@ -138,14 +138,8 @@ void lcore_loop::announce(rx_queue& on) noexcept {
 std::size_t lcore_loop::read_ethdev(const rx_queue& from, received_packets<rx_burst_packets>& into) noexcept {
   std::array<rte_mbuf*, rx_burst_packets> buffers;
   const auto count = receive_burst(from.ethdev, from.queue, buffers);
-  const auto native = ports_.native_of(from.id);
-  for (std::uint16_t i = 0; i < count; ++i)
-    if (rte_pktmbuf_linearize(buffers[i]) == 0)
-      into.add(buffers[i], native);
-    else { // longer than one buffer: no port of ours carries it on
-      count_drops(drop_reason::mtu_exceeded, 1);
-      rte_pktmbuf_free(buffers[i]);
-    }
+  if (const auto too_long = into.add_all({buffers.data(), count}, ports_.native_of(from.id)); too_long > 0)
+    count_drops(drop_reason::mtu_exceeded, too_long);
   return count;
 }
 

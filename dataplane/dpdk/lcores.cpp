@@ -3,6 +3,7 @@
 #include "base/bytes.hpp"
 #include "base/log.hpp"
 #include "dataplane/dpdk/lcore_loop.hpp"
+#include "dataplane/dpdk/mbuf_sink.hpp"
 #include "dataplane/dpdk/port.hpp"
 #include "dataplane/switch/lcore_share.hpp"
 
@@ -17,9 +18,6 @@
 
 namespace glocal::dataplane {
 namespace {
-
-/// Two bursts.
-constexpr unsigned cached_buffers = 64;
 
 /// Each lcore finds its flows in a file of its own, so the next process has to spread packets as this one does.
 std::uint64_t spread_seed(const std::string& flow_file) {
@@ -140,9 +138,8 @@ expected<std::unique_ptr<lcores>, lcore_error> lcores::start(eal&, const lcore_c
   std::unique_ptr<lcores> made{new lcores};
   // DPDK's names are short (RTE_MEMPOOL_NAMESIZE).
   const auto count = std::clamp<std::size_t>(config.lcores, 1, max_lcores);
-  made->buffers_.reset(rte_pktmbuf_pool_create((config.name.substr(0, 15) + "-bufs").c_str(),
-                                               (config.buffers + 1) * static_cast<unsigned>(count) - 1, cached_buffers,
-                                               0, RTE_MBUF_DEFAULT_BUF_SIZE, SOCKET_ID_ANY));
+  made->buffers_.reset(create_buffer_pool((config.name.substr(0, 15) + "-bufs").c_str(),
+                                          (config.buffers + 1) * static_cast<unsigned>(count) - 1));
   if (made->buffers_ == nullptr)
     return unexpected{lcore_error::no_buffers};
   const auto& file = config.tables.file.path;

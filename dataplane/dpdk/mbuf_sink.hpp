@@ -21,6 +21,14 @@
 
 namespace glocal::dataplane {
 
+/// Null when there is no memory for `count` buffers. Each registered thread keeps up to 384 of them at hand, and so
+/// uses the same few again and again. With a cache of 64, which is one burst, they went by way of the pool's ring and
+/// came back cold: a ninth fewer packets of 64 flows passed.
+[[nodiscard]] inline rte_mempool* create_buffer_pool(const char* name, unsigned count) noexcept {
+  constexpr unsigned cached = 256;
+  return rte_pktmbuf_pool_create(name, count, cached, 0, RTE_MBUF_DEFAULT_BUF_SIZE, SOCKET_ID_ANY);
+}
+
 /// The packet in `buffer`. REQUIRES: one segment.
 [[nodiscard]] inline packet to_packet(rte_mbuf* buffer, port_id in_port) noexcept {
   return {.data = rte_pktmbuf_mtod(buffer, std::byte*),
@@ -44,25 +52,35 @@ class received_packets {
 public:
   /// REQUIRES: fewer than `Room` are there.
   void add(const packet& made) noexcept { std::construct_at(all() + count_++, made); }
-  /// The same for to_packet(), as four words: GCC writes each of the eight fields by itself.
-  void add(rte_mbuf* buffer, port_id in_port) noexcept {
-    static_assert(offsetof(packet, headroom) == offsetof(packet, length) + 4 &&
-                  offsetof(packet, tailroom) == offsetof(packet, length) + 6 &&
-                  offsetof(packet, in_port) + sizeof(std::uint64_t) == sizeof(packet));
-    const auto made = to_packet(buffer, in_port);
-    const auto put = [to = room_.data() + count_++ * sizeof(packet)](std::size_t offset, auto word) {
-      std::memcpy(to + offset, &word, sizeof word);
-    };
-    put(offsetof(packet, data), made.data);
-    put(offsetof(packet, handle), made.handle);
-    put(offsetof(packet, length),
-        made.length | std::uint64_t{made.headroom} << 32 | std::uint64_t{made.tailroom} << 48);
-    put(offsetof(packet, in_port), std::uint64_t{in_port});
+  /// The same for to_packet() of each; REQUIRES: room for all. @return how many were longer than one buffer: no port
+  /// of ours carries these on, and they are freed.
+  [[nodiscard]] std::size_t add_all(std::span<rte_mbuf* const> buffers, port_id in_port) noexcept {
+    auto *const first = all() + count_, *next = first; // a member would be written after each packet
+    _Pragma("GCC unroll 2") for (auto* buffer : buffers) {
+      if (rte_pktmbuf_is_contiguous(buffer) != 0 || rte_pktmbuf_linearize(buffer) == 0) [[likely]]
+        put(to_packet(buffer, in_port), next++);
+      else
+        rte_pktmbuf_free(buffer);
+    }
+    const auto added = static_cast<std::size_t>(next - first);
+    count_ += added;
+    return buffers.size() - added;
   }
   [[nodiscard]] std::span<packet> view() noexcept { return {all(), count_}; }
 
 private:
   [[nodiscard]] packet* all() noexcept { return reinterpret_cast<packet*>(room_.data()); }
+  /// Port and trace as one word: GCC writes each of their three fields by itself.
+  static void put(const packet& made, packet* to) noexcept {
+    to->data = made.data;
+    to->handle = made.handle;
+    to->length = made.length;
+    to->headroom = made.headroom;
+    to->tailroom = made.tailroom;
+    static_assert(offsetof(packet, in_port) + sizeof(std::uint64_t) == sizeof(packet));
+    const std::uint64_t origin = made.in_port;
+    std::memcpy(reinterpret_cast<std::byte*>(to) + offsetof(packet, in_port), &origin, sizeof origin);
+  }
 
   alignas(packet) std::array<std::byte, Room * sizeof(packet)> room_;
   std::size_t count_ = 0;

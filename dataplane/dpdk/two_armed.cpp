@@ -48,8 +48,7 @@ bool two_armed::run(const decision& lets_pass, const std::function<void()>& is_r
   struct free_pool {
     void operator()(rte_mempool* pool) const noexcept { rte_mempool_free(pool); }
   };
-  const std::unique_ptr<rte_mempool, free_pool> pool{
-      rte_pktmbuf_pool_create("function-bufs", buffers, 64, 0, RTE_MBUF_DEFAULT_BUF_SIZE, SOCKET_ID_ANY)};
+  const std::unique_ptr<rte_mempool, free_pool> pool{create_buffer_pool("function-bufs", buffers)};
   if (pool == nullptr)
     return false;
   std::array<std::unique_ptr<port>, 2> ports;
