@@ -79,8 +79,7 @@ public:
     const auto stored = [&](std::size_t i) {
       return load_native<std::uint64_t>(bytes + offsetof(bucket, keys) + bucket::place_of(0, i) * sizeof(word));
     };
-    out = {load_native<std::uint32_t>(bytes + offsetof(bucket, values)),
-           static_cast<std::uint16_t>(stored(2) >> key_word::note_shift)};
+    out = content_at(bytes, 0);
     return stored(0) == key[0] && stored(1) == key[1] && (stored(2) & ~key_word::note_mask) == key[2];
   }
   /// Only if the key may be there, or would go there. Reads the first one.
@@ -168,6 +167,12 @@ private:
     return is_first | is_second;
   }
   static bool compare_both(const bucket& in, const std::uint64_t* key, content& out) noexcept;
+  /// The writer's. @param bytes of a bucket.
+  static content content_at(const std::byte* bytes, std::size_t slot) noexcept {
+    const auto* last_word = bytes + offsetof(bucket, keys) + bucket::place_of(slot, Words - 1) * sizeof(word);
+    return {load_native<std::uint32_t>(bytes + offsetof(bucket, values) + slot * sizeof(content::value)),
+            load_native<std::uint16_t>(last_word + key_word::note_shift / 8)};
+  }
   static std::uint32_t vacant_in(const bucket& in) noexcept {
     std::uint32_t i = 0;
     while (i < slots_per_bucket && in.key(i, Words - 1).load(std::memory_order_relaxed) != 0)
@@ -242,11 +247,7 @@ inline bool cuckoo_table<Words>::compare_both(const bucket& in, const std::uint6
   const auto but_notes = _mm_set1_epi64x(~static_cast<long long>(key_word::note_mask));
   const auto all = _mm_or_si128(_mm_or_si128(differs(0), differs(1)), _mm_and_si128(differs(2), but_notes));
   const auto matching = _mm_movemask_pd(_mm_castsi128_pd(_mm_cmpeq_epi64(all, _mm_setzero_si128())));
-  const auto slot = static_cast<std::size_t>(matching >> 1);
-  const auto* bytes = reinterpret_cast<const std::byte*>(&in);
-  out.value = load_native<std::uint32_t>(bytes + offsetof(bucket, values) + slot * sizeof out.value);
-  out.note = load_native<std::uint16_t>(bytes + offsetof(bucket, keys) + bucket::place_of(slot, 2) * sizeof(word) +
-                                        key_word::note_shift / 8);
+  out = content_at(reinterpret_cast<const std::byte*>(&in), static_cast<std::size_t>(matching >> 1));
   return matching != 0;
 }
 

@@ -86,7 +86,9 @@ std::size_t edge_switch::admit(std::span<const packet> burst) noexcept {
   for (std::size_t from = 0, to = 0; from < burst.size(); from = to) {
     const auto origin = burst[from].origin();
     std::uint64_t bytes = 0;
-    for (; to < burst.size() && burst[to].origin() == origin; ++to) {
+    _Pragma("GCC unroll 4") for (; to < burst.size(); ++to) {
+      if (burst[to].origin() != origin) [[unlikely]]
+        break;
       prefetch_line(burst[to].data);
       bytes += burst[to].length;
     }

@@ -94,19 +94,19 @@ std::size_t edge_switch::alike_from(std::size_t from, std::size_t count) const n
 }
 
 /// Of these, packets of flows of no service that go where the last one before them went: most of all. What they are
-/// compared with is copied, or it would be read again after each write to a flow. @return the first that is another.
-std::size_t edge_switch::follow_way_hits(std::size_t from, std::size_t count) noexcept {
+/// compared with is copied, or it would be read again after each write to a flow; not inlined, the copies have
+/// registers. @return the first that is another.
+[[gnu::noinline]] std::size_t edge_switch::follow_way_hits(std::size_t from, std::size_t count) noexcept {
   const auto way = way_;
   const auto now_ns = now_ns_;
-  const auto eid_generation = eid_generation_, rules_generation = rules_generation_;
+  const auto generations = flow::generations_of(eid_generation_, rules_generation_);
   auto* flows = &flows_[0];
   const auto *next = way.end, *end = next + alike_from(from, count);
   for (const auto* entry = &entries_[from]; next != end && *entry; ++next, ++entry) {
     auto& flow = flows[entry->flow];
     const simple_packet ip{next->data};
     const auto ip_bytes = ip.ip_bytes();
-    if (flow.what != flow::kind::by_eid || flow.eid_generation != eid_generation ||
-        flow.rules_generation != rules_generation ||
+    if (flow.what != flow::kind::by_eid || flow.generations() != generations ||
         flow.routes[static_cast<std::size_t>(entry->step.way)] != way.route ||
         (flow.tcp_state & flow::sent_rst) != 0 || // what is acknowledged after it has to be noted
         (ip.tcp_flags() & (tcp_flag::syn | tcp_flag::fin | tcp_flag::rst)) != 0 ||
@@ -277,13 +277,17 @@ void edge_switch::take_way(const simple_arrival& in) noexcept {
   if (going.empty())
     return;
   const auto addresses = way_.addresses;
-  const bool is_hop = way_.is_hop;
-  _Pragma("GCC unroll 4") for (const auto& frame : going) {
-    auto* data = frame.data;
-    if (is_hop)
-      decrement_simple_ttl(data);
-    std::memcpy(data, addresses.data(), addresses.size());
-  }
+  const auto for_each = [&](auto change) {
+    _Pragma("GCC unroll 4") for (const auto& frame : going) {
+      auto* data = frame.data;
+      change(data);
+      std::memcpy(data, addresses.data(), addresses.size());
+    }
+  };
+  if (way_.is_hop)
+    for_each([](std::byte* data) { decrement_simple_ttl(data); });
+  else
+    for_each([](std::byte*) {});
   tx_.push(*way_.queue, going, *out_);
 }
 

@@ -49,6 +49,11 @@ struct alignas(64) flow {
   /// What each end has sent.
   std::uint8_t tcp_state = 0;
 
+  /// `eid_generation` and `rules_generation` in one word, read as one.
+  [[nodiscard]] std::uint64_t generations() const noexcept { return generations_of(eid_generation, rules_generation); }
+  [[nodiscard]] static constexpr std::uint64_t generations_of(std::uint32_t eids, std::uint32_t rules) noexcept {
+    return std::uint64_t{rules} << 32 | eids;
+  }
   /// A RST after which both ends go on was a stray or forged one, which its receiver has ignored (RFC 7857
   /// section 2.2).
   [[nodiscard]] bool is_closed() const noexcept {

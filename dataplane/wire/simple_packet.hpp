@@ -85,7 +85,7 @@ inline void decrement_simple_ttl(std::byte* frame) noexcept {
   auto* at = frame + ethernet_header_bytes + 8;
   constexpr std::uint32_t one = 0x1'0000, most = 0xffff'0000;
   auto word = std::uint64_t{load_native<std::uint32_t>(at)} - 1 + one;
-  if (word >= most) [[unlikely]]
+  if (__builtin_expect_with_probability(word >= most, 0, 0.9999)) // or GCC computes both ways
     word += one;
   const auto changed = static_cast<std::uint32_t>(word);
   std::memcpy(at, &changed, sizeof changed);
