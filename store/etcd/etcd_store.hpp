@@ -150,7 +150,9 @@ private:
   void deliver(const open_watch& watch, std::vector<watch_event> events);
 
   void note_history(const etcd::heard_changes& heartbeats);
-  /// Asks for the first of the unconfirmed heartbeats.
+  /// @param events of one watch, by revision.
+  void note_history(const std::vector<watch_event>& events);
+  /// Asks for the first of the unconfirmed changes.
   void confirm_history();
   /// Asks which store etcd has, if that is in doubt.
   void identify();
@@ -180,8 +182,8 @@ private:
     std::optional<std::uint64_t> store{};
     /// Of all revisions that the stream has told of.
     revision newest = 0;
-    /// The last heartbeat of this connection, and those of earlier ones until etcd has shown that it has them.
-    std::optional<etcd::heard_changes::change> heartbeat{};
+    /// The last of each that this connection has told of; those of earlier ones until etcd has shown that it has them.
+    std::optional<etcd::heard_changes::change> heartbeat{}, put{}, erasure{};
     std::vector<etcd::heard_changes::change> unconfirmed{};
     bool is_doubted = true, is_asked = false, is_set_back = false;
   } identity_;

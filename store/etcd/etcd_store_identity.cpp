@@ -5,7 +5,8 @@
 // finds etcd behind a revision that it has heard of draws another, and so tells those for whom etcd has caught up.
 // That takes a restored etcd as little as 0.2 s, so there may be no such first. Therefore each new connection also asks
 // for the last heartbeat of the one before, as of its revision: another history has another there (as Raft's log
-// matching, with a nonce for the term).
+// matching, with a nonce for the term). A snapshot may be younger than any heartbeat, so the same is asked of the last
+// put and the last erasure that were told to a watcher.
 
 #include "base/random.hpp"
 #include "store/etcd/etcd_store_parts.hpp"
@@ -15,7 +16,7 @@ namespace glocal::store {
 namespace {
 
 /// More come together only while etcd serves watches and no reads.
-constexpr std::size_t most_unconfirmed = 16;
+constexpr std::size_t most_unconfirmed = 48;
 
 /// Nothing where there is no row, or one that can't be read.
 std::optional<std::uint64_t> store_named_by(const entry* row) {
@@ -38,12 +39,25 @@ void etcd_store::note_history(const etcd::heard_changes& heartbeats) {
   identity_.newest = std::max(identity_.newest, heartbeats.at);
   if (heartbeats.created) { // etcd may have been started again
     identity_.is_doubted = true;
-    auto last = std::exchange(identity_.heartbeat, {});
-    if (last && identity_.store && identity_.unconfirmed.size() < most_unconfirmed)
-      identity_.unconfirmed.push_back(std::move(*last));
+    for (auto* noted : {&identity_.heartbeat, &identity_.put, &identity_.erasure}) {
+      auto last = std::exchange(*noted, {});
+      if (last && identity_.store && identity_.unconfirmed.size() < most_unconfirmed)
+        identity_.unconfirmed.push_back(std::move(*last));
+    }
   }
   if (!heartbeats.changes.empty() && heartbeats.changes.back().is_put)
     identity_.heartbeat = heartbeats.changes.back();
+}
+
+void etcd_store::note_history(const std::vector<watch_event>& events) {
+  identity_.newest = std::max(identity_.newest, events.back().at);
+  for (const auto what : {watch_event::kind::put, watch_event::kind::erase}) {
+    const bool is_put = what == watch_event::kind::put;
+    auto& noted = is_put ? identity_.put : identity_.erasure;
+    const auto last = std::ranges::find(events.rbegin(), events.rend(), what, &watch_event::what);
+    if (last != events.rend() && (!noted || noted->at < last->at)) // a watch that catches up tells of older ones
+      noted = {is_put, shared_->space.prefix_of(last->entry.table) + last->entry.key, last->entry.value, last->at};
+  }
 }
 
 void etcd_store::confirm_history() {
@@ -72,7 +86,7 @@ void etcd_store::confirm_history() {
 void etcd_store::identify() {
   if (!settings_.on_new_store || identity_.is_asked)
     return;
-  // The revision first: a heartbeat's that is yet to come tells nothing, and may have come a moment later.
+  // The revision first: a change's that is yet to come tells nothing, and may have come a moment later.
   if (!std::exchange(identity_.is_doubted, false))
     return identity_.unconfirmed.empty() ? void() : confirm_history();
   identity_.is_asked = true;

@@ -272,7 +272,7 @@ void etcd_store::hear(watch_id id, std::vector<watch_event> events) {
   auto& watch = *at->second;
   const auto last = events.back().at;
   watch.from = std::max(watch.from, last + 1);
-  identity_.newest = std::max(identity_.newest, last);
+  note_history(events);
   if (!watch.given)
     for (const auto& event : events) {
       if (event.what == kind::put)

@@ -303,18 +303,20 @@ std::string put_heartbeat_request(const row_space& space, std::string_view node,
   return json{{"key", to_base64(key)}, {"value", to_base64(std::to_string(nonce))}}.dump();
 }
 
-std::string history_request(const heard_changes::change& put) {
-  return json{{"key", to_base64(put.key)}, {"revision", std::to_string(put.at)}}.dump();
+std::string history_request(const heard_changes::change& change) {
+  return json{{"key", to_base64(change.key)}, {"revision", std::to_string(change.at)}}.dump();
 }
 
-std::optional<answer<bool>> decode_history(std::string_view body, const heard_changes::change& put) {
+std::optional<answer<bool>> decode_history(std::string_view body, const heard_changes::change& change) {
   const auto in = json::parse(body, nullptr, false);
   const auto from = read_header(in);
   const auto* rows = member(in, "kvs");
   if (!from || (rows != nullptr && (!rows->is_array() || rows->size() != 1)))
     return std::nullopt;
-  return answer<bool>{from->cluster, rows != nullptr && number(rows->front(), "mod_revision") == put.at &&
-                                         bytes_of(rows->front(), "value").value_or("") == put.value};
+  if (!change.is_put)
+    return answer<bool>{from->cluster, rows == nullptr};
+  return answer<bool>{from->cluster, rows != nullptr && number(rows->front(), "mod_revision") == change.at &&
+                                         bytes_of(rows->front(), "value").value_or("") == change.value};
 }
 
 std::string grant_request(std::int64_t lease, std::chrono::seconds ttl) {

@@ -91,10 +91,10 @@ struct heard_changes {
 
 /// @param nonce tells it from one that gets the same revision in an etcd that was set back.
 [[nodiscard]] std::string put_heartbeat_request(const row_space& space, std::string_view node, std::uint64_t nonce);
-/// A range that asks for the key of a put as it was at that put's revision.
-[[nodiscard]] std::string history_request(const heard_changes::change& put);
-/// Whether that found the put.
-[[nodiscard]] std::optional<answer<bool>> decode_history(std::string_view body, const heard_changes::change& put);
+/// A range that asks for the key of a change as it was at that change's revision.
+[[nodiscard]] std::string history_request(const heard_changes::change& change);
+/// Whether that found what the change has left: the row of a put, none after an erasure.
+[[nodiscard]] std::optional<answer<bool>> decode_history(std::string_view body, const heard_changes::change& change);
 
 [[nodiscard]] std::string grant_request(std::int64_t lease, std::chrono::seconds ttl);
 /// To keep it alive, to revoke it.

@@ -188,3 +188,11 @@ TEST_CASE("a history has a put only with its revision and its value") {
   CHECK_FALSE(has("", "v").value().value);
   CHECK_FALSE(has(R"(,"kvs":3)", "v"));
 }
+
+TEST_CASE("a history has an erasure where it has no row") {
+  const auto has = [](const std::string& rows) {
+    return decode_history("{" + answer_header + rows + "}", {false, "k", "", 7}).value().value;
+  };
+  CHECK(has(""));
+  CHECK_FALSE(has(R"(,"kvs":[)" + row(table::user, "k", "6") + "]"));
+}

@@ -28,13 +28,36 @@ struct etcd_user {
     fixture.run_until_idle();
     fixture.etcd().unwatch(id);
   }
+  /// Of a watch of its own, which stays.
+  void hear_of(const operation& change) {
+    if (!rows_watch_) {
+      rows_watch_ = fixture.etcd().watch(table::user, "watched", [this](const watch_event& event) {
+        changes_ += event.what == watch_event::kind::put || event.what == watch_event::kind::erase ? 1 : 0;
+      });
+      fixture.run_until([&] { return fixture.etcd().watches_not_live() == 0; });
+    }
+    const auto before = changes_;
+    REQUIRE(fixture.op(change));
+    fixture.run_until([&] { return changes_ > before; });
+  }
   void await_new_store() {
     fixture.run_until([&] { return new_stores > 0; });
   }
 
   int new_stores = 0;
   etcd_store_fixture fixture;
+
+private:
+  std::optional<watch_id> rows_watch_;
+  int changes_ = 0;
 };
+
+/// Writes until etcd is beyond the revision, as somebody who does not look what store it is.
+void catch_up(const test::etcd_cluster& etcd, revision reached) {
+  etcd_store_fixture stranger{etcd.endpoints()};
+  for (revision each = 0; each < reached; ++each)
+    REQUIRE(stranger.op(put_op{table::user, "row", std::to_string(each)}));
+}
 
 TEST_CASE("an etcd that has lost its data is a new store, and one that has only started again is not") {
   test::etcd_cluster etcd{1};
@@ -79,10 +102,41 @@ TEST_CASE("an etcd that was set back is a new store though it has caught up befo
   REQUIRE(user.new_stores == 0);
 
   etcd.restore();
-  etcd_store_fixture stranger{etcd.endpoints()};
-  for (revision each = 0; each < reached; ++each)
-    REQUIRE(stranger.op(put_op{table::user, "row", std::to_string(each)}));
+  catch_up(etcd, reached);
   user.await_new_store();
+}
+
+TEST_CASE("an etcd that was set back by less than a heartbeat is a new store for who has heard of what it lacks") {
+  const bool is_erased = GENERATE(false, true);
+  CAPTURE(is_erased);
+  test::etcd_cluster etcd{1};
+  etcd_user user{etcd};
+  user.settle();
+  user.hear_of(put_op{table::user, "watched", "saved"});
+  etcd.save();
+  user.hear_of(is_erased ? operation{erase_op{table::user, "watched"}} : put_op{table::user, "watched", "lost"});
+  const auto reached = user.fixture.op(put_op{table::user, "last", ""}).value().found.value().version;
+  REQUIRE(user.new_stores == 0);
+
+  etcd.restore();
+  catch_up(etcd, reached);
+  user.await_new_store();
+}
+
+TEST_CASE("rows that were put, erased and put again make no new store of an etcd that starts again") {
+  test::etcd_cluster etcd{1};
+  etcd_user user{etcd};
+  user.settle();
+  const std::vector<operation> changes{put_op{table::user, "watched", "first"}, erase_op{table::user, "watched"},
+                                       put_op{table::user, "watched", ""}};
+  for (const auto& change : changes) {
+    user.hear_of(change);
+    etcd.kill(0);
+    etcd.start(0);
+    user.settle();
+  }
+  user.settle();
+  CHECK(user.new_stores == 0);
 }
 
 } // namespace
