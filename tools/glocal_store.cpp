@@ -68,13 +68,22 @@ void print_json(const json& value) {
   std::cout << value.dump(-1, ' ', false, json::error_handler_t::replace) << '\n';
 }
 
+/// The API's own text for a conflict points at a field of its answer, which is not shown here.
+std::string why_unchanged(const store_nodes::reply& reply) {
+  if (at(reply.body, {"code"}) != "conflict")
+    return cell(at(reply.body, {"error"}));
+  const auto& found = at(reply.body, {"found"});
+  if (!found.is_object())
+    return "there is no such key; nothing was changed";
+  return (reply.status == 409 ? "the key is there already, with version " : "the key has another version, ") +
+         cell(at(found, {"version"})) + "; nothing was changed";
+}
+
 int show_written(const store_options& options, const store_nodes::reply& reply) {
   if (reply.status == 409 || reply.status == 412) {
     if (options.format == output::json)
       print_json(reply.body);
-    const auto& found = at(reply.body, {"found"});
-    complain(cell(at(reply.body, {"error"})) +
-             (found.is_object() ? " (version " + cell(at(found, {"version"})) + ")" : ""));
+    complain(why_unchanged(reply));
     return failed;
   }
   if (reply.status != 200)

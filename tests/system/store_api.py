@@ -375,8 +375,11 @@ def check_command_line(report, directory):
     run("put", "user", "cli", "one")
     report.check(run("get", "user", "cli").stdout == "one\n", "get prints the value", "one")
     version = json.loads(run("get", "user", "cli", "-o", "json").stdout)["version"]
-    run("put", "user", "cli", "two", "--if-absent", expect=1)
-    run("put", "user", "cli", "two", "--if-revision", str(version + 1), expect=1)
+    for key, condition, reason in (("cli", ["--if-absent"], f"there already, with version {version};"),
+                                   ("cli", ["--if-revision", str(version + 1)], f"another version, {version};"),
+                                   ("nothing", ["--if-revision", "1"], "no such key")):
+        said = run("put", "user", key, "two", *condition, expect=1).stderr
+        report.check(reason in said, "a condition that fails says what is there", said.strip())
     run("put", "user", "cli", "two", "--if-revision", str(version))
     run("put", "user", "from-stdin", "-", stdin="line\n")
     report.check(run("get", "user", "from-stdin", "--raw").stdout == "line\n", "a value from standard input comes back as it was", "line")
