@@ -55,7 +55,7 @@ TEST_CASE_METHOD(buffer_pool, "bursts that come and go use the same few buffers"
     for (auto* each : came)
       rte_pktmbuf_free(each);
   }
-  CHECK(used.size() <= 2 * burst);
+  CHECK(used.size() <= std::size_t{2} * burst);
 }
 
 TEST_CASE_METHOD(buffer_pool, "frames in several segments are received in one, or freed", "[dpdk]") {
