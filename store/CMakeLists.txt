@@ -17,7 +17,7 @@ glocal_test(store_test
           merge_pace_test.cpp packed_command_test.cpp page_builder_test.cpp placement_test.cpp read_cache_test.cpp register_generation_test.cpp
           replica_catch_up_test.cpp replica_codec_test.cpp replica_test.cpp rocksdb_engine_keys_test.cpp rocksdb_engine_merges_test.cpp
           segment_log_test.cpp shared_watches_test.cpp slot_recovery_test.cpp slot_state_test.cpp slot_table_test.cpp watch_merge_test.cpp
-          page_pace_test.cpp direct_reader_test.cpp
+          page_pace_test.cpp direct_reader_test.cpp rocksdb_engine_env_test.cpp rocksdb_engine_syncs_test.cpp
   LINKS glocal_store)
 glocal_fuzzer(store_codec_fuzz SOURCES codec_fuzz.cpp LINKS glocal_store)
 glocal_fuzzer(segment_log_fuzz SOURCES segment_log_fuzz.cpp LINKS glocal_store)

@@ -540,6 +540,7 @@ TEST_CASE("a segment of the log beside it is made with few syncs where each take
   const auto files = open_log_directory(directory.path());
   REQUIRE(files);
   constexpr std::size_t size = std::size_t{16} << 20;
+  slow_syncs = 0;
   REQUIRE((*files)->create("segment.slow", size));
   CHECK(std::filesystem::file_size(directory.path() / "segment.slow") == size);
   CHECK((slow_syncs > 0 && slow_syncs <= 10));

@@ -7,6 +7,7 @@
 #include <rocksdb/file_system.h>
 
 #include <cerrno>
+#include <chrono>
 #include <memory>
 #include <string>
 #include <system_error>
@@ -70,6 +71,34 @@ private:
   mutable direct_reader direct_{path_};
 };
 
+/// What is written past the kernel's cache still stays in the disk's, and the next sync of any file waits for all of
+/// it: the log's first one after a quiet second took 20 to 30 ms. RocksDB's `bytes_per_sync` is not for such files.
+class table_writer final : public rocksdb::FSWritableFileOwnerWrapper {
+public:
+  using rocksdb::FSWritableFileOwnerWrapper::FSWritableFileOwnerWrapper;
+
+  rocksdb::IOStatus PositionedAppend(const rocksdb::Slice& data, std::uint64_t offset, const rocksdb::IOOptions& how,
+                                     rocksdb::IODebugContext* context) override {
+    auto status = target()->PositionedAppend(data, offset, how, context);
+    unsynced_bytes_ += data.size();
+    const auto begun = std::chrono::steady_clock::now();
+    if (!status.ok() || unsynced_bytes_ < bytes_between_syncs || begun < next_sync_)
+      return status;
+    status = target()->Sync(how, context);
+    unsynced_bytes_ = 0;
+    next_sync_ = begun + time_per_sync_time * (std::chrono::steady_clock::now() - begun);
+    return status;
+  }
+  using rocksdb::FSWritableFileOwnerWrapper::PositionedAppend;
+
+private:
+  /// Where syncs are slow they take no more than a tenth of the time.
+  static constexpr int time_per_sync_time = 10;
+
+  std::size_t unsynced_bytes_ = 0;
+  std::chrono::steady_clock::time_point next_sync_{};
+};
+
 class engine_files final : public rocksdb::FileSystemWrapper {
 public:
   engine_files() : rocksdb::FileSystemWrapper{rocksdb::FileSystem::Default()} {}
@@ -83,6 +112,14 @@ public:
       return target()->NewRandomAccessFile(path, how, out, context);
     *out = std::make_unique<table_reader>(std::move(file), path);
     return rocksdb::IOStatus::OK();
+  }
+  rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& how,
+                                    std::unique_ptr<rocksdb::FSWritableFile>* out,
+                                    rocksdb::IODebugContext* context) override {
+    auto status = target()->NewWritableFile(path, how, out, context);
+    if (status.ok() && how.use_direct_writes)
+      *out = std::make_unique<table_writer>(std::move(*out));
+    return status;
   }
 };
 

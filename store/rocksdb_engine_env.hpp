@@ -1,14 +1,20 @@
 #pragma once
 // RocksDB's way to its files, on which a thread can ask for only what the kernel's cache has (preadv2(2), RWF_NOWAIT).
-// RocksDB's own kBlockCacheTier ends at its block cache, which is small beside the kernel's.
+// RocksDB's own kBlockCacheTier ends at its block cache, which is small beside the kernel's. And tables that are
+// written past that cache are synced as they grow.
 //
 // Threading: any thread.
+
+#include <cstddef>
 
 namespace rocksdb {
 class Env;
 } // namespace rocksdb
 
 namespace glocal::store {
+
+/// Of a table that is being written, where syncs are fast.
+inline constexpr std::size_t bytes_between_syncs = std::size_t{512} << 10;
 
 /// Lives as long as the process.
 [[nodiscard]] rocksdb::Env& engine_env();

@@ -1,22 +1,20 @@
 #pragma once
-// What a loss of power leaves of RocksDB's own log. For one file of a test program: it takes the place of libc's
-// fdatasync, to see what was synced.
+// What a loss of power leaves of RocksDB's own log. The test program has an fdatasync of its own, to see what was
+// synced.
 
 #include <atomic>
+#include <chrono>
 #include <filesystem>
 #include <map>
 #include <mutex>
-
-#include <sys/stat.h>
-#include <sys/syscall.h>
-#include <unistd.h>
 
 namespace glocal::store {
 
 inline std::mutex synced_mutex;
 /// By path: how large a file was when it was last synced.
 inline std::map<std::filesystem::path, std::uintmax_t> synced_bytes;
-/// Of files named *.slow, as on a disk that is far away: each of their syncs takes 20 ms more.
+/// Of files named *.slow, as on a disk that is far away: each of their syncs takes so much more.
+inline constexpr std::chrono::milliseconds slow_sync_time{20};
 inline std::atomic<std::size_t> slow_syncs{0};
 
 /// Copies an engine's directory, and of its log files what was synced.
@@ -36,18 +34,3 @@ inline void copy_as_synced(const std::filesystem::path& from, const std::filesys
 }
 
 } // namespace glocal::store
-
-// NOLINTNEXTLINE(misc-definitions-in-headers): an inline one would not be there for RocksDB
-extern "C" int fdatasync(int file) {
-  std::error_code gone;
-  const auto path = std::filesystem::read_symlink("/proc/self/fd/" + std::to_string(file), gone);
-  if (struct stat now{}; path.extension() == ".log" && ::fstat(file, &now) == 0) {
-    const std::lock_guard lock{glocal::store::synced_mutex};
-    glocal::store::synced_bytes[path] = static_cast<std::uintmax_t>(now.st_size);
-  }
-  if (path.extension() == ".slow") {
-    ++glocal::store::slow_syncs;
-    ::usleep(20'000); // the fault itself: nothing is waited for
-  }
-  return static_cast<int>(::syscall(SYS_fdatasync, file));
-}
