@@ -7,10 +7,13 @@ namespace glocal::actors {
 
 bool flow_reserve::fill() {
   const std::lock_guard lock{mutex_};
-  if (missing_ == 0)
+  if (missing_ == 0 && missing_for_indexes_ == 0) {
+    for_indexes_.clear();
     return false;
-  spare_.push_back(std::make_unique<remembered_flow[]>(chunk_flows));
-  --missing_;
+  }
+  const bool is_for_flows = missing_ > 0;
+  (is_for_flows ? spare_ : for_indexes_).push_back(std::make_unique<remembered_flow[]>(chunk_flows));
+  --(is_for_flows ? missing_ : missing_for_indexes_);
   return true;
 }
 

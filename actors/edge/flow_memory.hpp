@@ -47,18 +47,26 @@ public:
   using chunk = std::unique_ptr<remembered_flow[]>;
 
   /// For so many flows, once it is filled.
-  explicit flow_reserve(std::size_t flows = 0) noexcept : missing_{(flows + chunk_flows - 1) / chunk_flows} {}
+  explicit flow_reserve(std::size_t flows = 0) noexcept
+      : missing_{(flows + chunk_flows - 1) / chunk_flows}, missing_for_indexes_{missing_ * index_bytes /
+                                                                                sizeof(remembered_flow)} {}
 
-  /// By one chunk. False when there have been enough.
+  /// By one chunk. False when there have been enough: then the heap also has room for the indexes of so many flows.
   bool fill();
   /// One of the reserve, or a new one. It does not come back: the heap keeps what is freed.
   [[nodiscard]] chunk take();
   [[nodiscard]] std::size_t spare_flows() const;
 
 private:
+  /// Of a flow: 8 for each of up to four places, and what smaller parts have left.
+  static constexpr std::size_t index_bytes = 40;
+
   mutable std::mutex mutex_;
-  std::size_t missing_;
+  std::size_t missing_, missing_for_indexes_;
   std::vector<chunk> spare_;
+  /// Made last, so side by side, and freed together. Without them a growing index met a new huge page with each 40,000
+  /// flows, and one flow in a hundred waited 3 ms for it.
+  std::vector<chunk> for_indexes_;
 };
 
 class flow_memory {
