@@ -37,6 +37,10 @@ public:
     return now < hastes_until_.load(std::memory_order_relaxed);
   }
 
+  /// Whether all others may come first.
+  [[nodiscard]] bool is_in_time(time_point now) noexcept {
+    return files_.load(std::memory_order_relaxed) < late_files && !has_lookups(now);
+  }
   /// From 0.1 ms to 0.4 while the merge is in time, then twice as long for each two files more. When it doubled from
   /// the start, a merge ended early and in a hurry.
   [[nodiscard]] std::chrono::nanoseconds work_between_rests(time_point now) noexcept {

@@ -20,6 +20,16 @@ TEST_CASE("merges take a twentieth of a processor at first, more with each file 
   CHECK(work_with(1000) == merge_pace::restless);
 }
 
+TEST_CASE("a merge is in time until it is late, or rows are looked up") {
+  merge_pace pace;
+  pace.set_waiting_files(merge_pace::late_files);
+  CHECK_FALSE(pace.is_in_time({}));
+  pace.set_waiting_files(merge_pace::late_files - 1);
+  CHECK(pace.is_in_time({}));
+  pace.note_lookup();
+  CHECK_FALSE(pace.is_in_time({}));
+}
+
 TEST_CASE("merges give way to others until they are urgent, and hardly at all before writes wait for them") {
   merge_pace pace;
   const auto work_with = [&](std::size_t files) {

@@ -19,9 +19,10 @@
 namespace glocal::store {
 namespace {
 
-/// A merge rests, or lets others have its processor, between two blocks that it reads or writes. With a low priority
-/// instead, nothing was merged while all processors were busy. RocksDB's own limiter counts what is written, and a
-/// compaction filter is shown the records that stay: of flows that have ended, neither hears for up to 30 ms.
+/// A merge rests, or lets others have its processor, between two blocks that it reads or writes. A low priority it
+/// has only while it is in time: else nothing was merged while all processors were busy. RocksDB's own limiter counts
+/// what is written, and a compaction filter is shown the records that stay: of flows that have ended, neither hears for
+/// up to 30 ms.
 class resting_merges final : public rocksdb::EventListener {
 public:
   explicit resting_merges(std::shared_ptr<merge_pace> pace) : pace_{std::move(pace)} {}
@@ -35,6 +36,7 @@ public:
   }
   void OnSubcompactionCompleted(const rocksdb::SubcompactionJobInfo&) override {
     read_past_cache(false);
+    stand_back(false);
     merge_here.reset();
   }
 
@@ -58,6 +60,7 @@ private:
     if (now - went_on < pace_->work_between_yields())
       return;
     worked += now - went_on;
+    stand_back(pace_->is_in_time(now));
     if (worked < pace_->work_between_rests(now)) {
       std::this_thread::yield();
     } else {

@@ -17,8 +17,8 @@ namespace messages = store_messages;
 namespace {
 
 /// Of the work with a group: what is done when the engine has it, and when its memory is free; then the shards let go
-/// of their logs.
-constexpr double applied_share = 0.85, freed_share = 0.95;
+/// of their logs. Nearly all of the processor's time is the first one's.
+constexpr double applied_share = 0.93, freed_share = 0.98;
 /// Changes: each is a look at memory that is in no cache.
 constexpr std::size_t freed_between_pauses = 512;
 
@@ -112,7 +112,9 @@ void engine_actor::take_time(double done) {
       return engine_pace::move::go_on;
     return pace_.next(done, std::chrono::steady_clock::now() - begun_, part(backlog_->bytes() - group_bytes_));
   };
-  if (next() == engine_pace::move::yield)
+  const auto first = next();
+  stand_back(first != engine_pace::move::go_on);
+  if (first == engine_pace::move::yield)
     std::this_thread::yield();
   while (next() == engine_pace::move::wait)
     std::this_thread::sleep_for(engine_pace::rest);
@@ -207,6 +209,11 @@ caf::result<messages::slot_erased> engine_actor::erase(store::slot_id slot) {
 void engine_actor::flush() {
   pace_ = {};
   apply();
+  release_logs();
+  stand_back(false);
+}
+
+void engine_actor::release_logs() {
   if (!broken_.empty() || applied_.empty())
     return;
   if (const auto done = engine_->flush(); !done)

@@ -46,6 +46,7 @@ private:
   caf::result<store_messages::slot_erased> erase(store::slot_id slot);
   void forget(store::slot_id slot);
   void flush();
+  void release_logs();
   void fail(const std::string& why);
   void arm_tick();
 

@@ -20,8 +20,8 @@ public:
   void remove(std::size_t bytes) noexcept { bytes_.fetch_sub(bytes, std::memory_order_relaxed); }
   [[nodiscard]] std::size_t bytes() const noexcept { return bytes_.load(std::memory_order_relaxed); }
   [[nodiscard]] bool full() const noexcept { return bytes() > limit_; }
-  /// Of what the engine writes in one go: the next group comes meanwhile.
-  [[nodiscard]] std::size_t group_bytes() const noexcept { return limit_ / 2; }
+  /// Of what the engine writes in one go. The next group comes meanwhile, and half of a third may before it is full.
+  [[nodiscard]] std::size_t group_bytes() const noexcept { return limit_ * 2 / 5; }
   /// One more message is on its way to the engine whose answer somebody waits for. Until the engine has come to it, and
   /// says calm(), it does not take its time.
   void hurry() noexcept { awaited_.fetch_add(1, std::memory_order_relaxed); }

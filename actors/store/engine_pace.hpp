@@ -1,5 +1,5 @@
 #pragma once
-// When the engine may go on with a group of changes: evenly, over most of the time that the next group takes to come.
+// When the engine may go on with a group of changes: evenly, over the time that the next group takes to come.
 // Processor and disk are those that writes wait for, so what counts is how much of them it takes in any millisecond.
 //
 // What is left is spread over the time that is left, at the load of the last half second. So the engine slows down
@@ -16,8 +16,6 @@ namespace glocal::actors {
 class engine_pace {
 public:
   using seconds = std::chrono::duration<double>;
-  /// Of the time between two groups. The rest is to spare: the log waits for an engine that is two groups behind.
-  static constexpr double busy_share = 0.8;
   /// For a full group, however little comes meanwhile.
   static constexpr seconds longest{15};
   /// Of a wait. A write takes about as long, and so meets one piece of the work at most. With 0.3 ms all took 5 %
@@ -41,26 +39,28 @@ public:
   /// @param done share of the work; @param spent on it so far; @param arrived share of a full group that came since.
   /// REQUIRES: none of them is less than the last time.
   [[nodiscard]] move next(double done, seconds spent, double arrived) noexcept {
-    if (deadline_ <= seconds{0} || arrived > busy_share * done + leeway) {
+    if (deadline_ <= seconds{0} || arrived > done + leeway) {
       allowed_ = done;
       return move::go_on;
     }
     const auto passed = spent - std::exchange(spent_, spent);
     load_ = (load_ * remembered.count() + arrived - std::exchange(arrived_, arrived)) / (remembered + passed).count();
     // Towards the end one megabyte more is all the time that was left: better a little late than the rest at once.
-    const auto to_come = std::max(busy_share - arrived, busy_share * (1 - done) / most_haste);
+    const auto to_come = std::max(1 - arrived, (1 - done) / most_haste);
     const auto left = std::min(deadline_ - spent, seconds{to_come / load_});
     if (left <= rest || done >= 1)
       return move::yield;
-    allowed_ = std::min(allowed_ + (1 - done) * (passed / left), done + (1 - done) * (rest * 1.25 / left));
+    allowed_ = std::min(allowed_ + (1 - done) * (passed / left), done + (1 - done) * (rest * 2 / left));
     return done > allowed_ ? move::wait : move::yield;
   }
 
 private:
-  /// Of a full group: nobody notices so little, and so much more may come than was expected.
-  static constexpr double unnoticed = 1.0 / 8, leeway = 0.15;
-  /// Times the even speed, within the leeway.
-  static constexpr double most_haste = 1.5;
+  /// Of a full group: nobody notices so little, and so much more may come than was expected; at twice that the log
+  /// waits (engine_backlog.hpp).
+  static constexpr double unnoticed = 1.0 / 8, leeway = 0.25;
+  /// Times the even speed, within the leeway. All nodes hurry at the same time: with 1.5, and a fifth of the time to
+  /// spare, an engine took 19 % of a processor or none instead of 14, and twice as many new flows waited for over 5 ms.
+  static constexpr double most_haste = 1.15;
   static constexpr seconds remembered{0.5};
 
   seconds deadline_{0}, spent_{0};

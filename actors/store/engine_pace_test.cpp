@@ -37,10 +37,10 @@ struct paced_engine {
 
 } // namespace
 
-TEST_CASE("the engine spreads a group evenly over most of the time that the next one takes to come") {
+TEST_CASE("the engine spreads a group evenly over the time that the next one takes to come") {
   paced_engine engine{{1, 8s}};
   CHECK(engine.work(8s) < 0.001);
-  CHECK(engine.arrived == Approx(engine_pace::busy_share).margin(0.03));
+  CHECK(engine.arrived == Approx(1).margin(0.03));
 }
 
 TEST_CASE("after a burst the engine slows down") {
@@ -56,11 +56,19 @@ TEST_CASE("an engine that was held up does not make up for it at once") {
   CHECK(engine.work(8s) < 0.001);
 }
 
-TEST_CASE("when the load grows, the engine is done before the next group is whole") {
+TEST_CASE("when the load grows, the engine is done before the log waits for it") {
   paced_engine engine{{1, 1h}};
   engine.work(1h, 2s);
   engine.work(GENERATE(400ms, 1000ms, 5000ms));
-  CHECK(engine.arrived < 1);
+  CHECK(engine.arrived < 1.3);
+}
+
+TEST_CASE("an engine that is a little behind makes up for it gently") {
+  paced_engine engine{{1, 8s}};
+  engine.pass(1600ms, 8s);
+  engine.work(8s, 3600ms);
+  CHECK(engine.done > 2.0 / 8);
+  CHECK(engine.done < 1.2 * 2 / 8);
 }
 
 TEST_CASE("the engine is not long over a group when nothing more comes, and does a small one at once") {

@@ -55,8 +55,8 @@ struct store_node_settings {
   std::size_t shards = 1;
   /// Time passes for replicas in such steps. A shard's slots are told at once, and their heartbeats travel together.
   std::chrono::milliseconds tick{50};
-  /// Committed and not in the engine yet: the log waits beyond it. Twice what the engine takes at a time.
-  std::size_t max_backlog_bytes = std::size_t{128} << 20;
+  /// Committed and not in the engine yet: the log waits beyond it. The engine takes two fifths of it at a time.
+  std::size_t max_backlog_bytes = std::size_t{160} << 20;
   /// A node whose log often takes so long for a sync is left out (slow_disks.hpp); 0: never.
   std::chrono::milliseconds slow_sync{100};
   /// What is whole elsewhere, and should not be here, goes from this disk after so long.
