@@ -98,4 +98,9 @@ TEST_CASE("where flows are 3-tuples, nothing may tell their connections apart") 
   CHECK_THAT(to_string(loaded.error().front()), Catch::StartsWith(said) && Catch::Contains("key: 5-tuple"));
 }
 
+TEST_CASE("new flows need not wait for each other") {
+  const auto lab = load_cluster(with_chain("[firewall]") + "flow: {packet_in_delay: 0ms}\n", "lab.yaml");
+  CHECK(lab.value().flow.packet_in_delay.count() == 0);
+}
+
 } // namespace glocal::node

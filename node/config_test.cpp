@@ -131,6 +131,7 @@ TEST_CASE("absent settings are at their documented defaults") {
   CHECK(lab->flow.closed_linger == std::chrono::seconds{30});
   CHECK(lab->flow.capacity == 65'536);
   CHECK(lab->flow.hold_timeout == std::chrono::seconds{2});
+  CHECK(lab->flow.packet_in_delay == std::chrono::milliseconds{2});
   CHECK(lab->poll == poll_mode::adaptive);
   CHECK(lab->store.slots == 64);
   CHECK(lab->store.lease_ttl == std::chrono::seconds{10});

@@ -27,8 +27,9 @@ concept drainable = requires(Source source, std::span<Record> out) {
 };
 
 /// Records handled before other actors of the worker get their turn. What those make of 1,024 is more than the
-/// processor's cache holds: a new flow then costs them 7 % more.
-inline constexpr std::size_t drain_budget = 256;
+/// processor's cache holds: a new flow then costs them 7 % more. Of a batch that is cut, the rest misses the store's
+/// round.
+inline constexpr std::size_t drain_budget = 512;
 
 /// Handles what waits in `source`, in batches of at most scratch.size(), and goes back to sleep; with more than the
 /// budget waiting it wakes `self` again instead. REQUIRES: runs in the context of `self`; scratch is not empty.

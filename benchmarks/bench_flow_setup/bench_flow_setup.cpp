@@ -27,9 +27,10 @@ using nlohmann::json;
 struct arguments {
   std::vector<std::string> only{"null", "durable", "central"};
   double seconds = 4, central_rtt_ms = 20, rate = 0;
+  double delay_ms = std::chrono::duration<double, std::milli>{edge_plan{}.packet_in_delay}.count();
   std::size_t flows = 2'000'000, window = 4096, slots = 64, reserve_mib = 1024;
   int classes = edge_plan{}.classes, instances = edge_plan{}.instances;
-  bool as_json = false, pinned = false;
+  bool as_json = false, pinned = true;
   std::string program;
 };
 
@@ -63,12 +64,17 @@ void print(const char* what, const json& of) {
               100 * of["stolen_share"].get<double>(), 100 * of["slow_sync_share"].get<double>());
   for (const auto& [reason, count] : of["drops_by_reason"].items())
     std::printf("    dropped for %s: %llu\n", reason.c_str(), count.get<unsigned long long>());
+  std::printf("    CPU us a flow:");
+  for (const auto& [who, time] : of["cpu_us_per_flow"].items())
+    std::printf("  %s %.2f", who.c_str(), time.get<double>());
+  std::printf("\n");
 }
 
 /// As fast as answers come, and then evenly at half of that or at the rate that is wanted.
 json measure(test::store_processes& cluster, const row& what, const arguments& given) {
   auto plan = what.plan;
   plan.flows = 2 * given.flows;
+  plan.packet_in_delay = std::chrono::microseconds{static_cast<std::int64_t>(given.delay_ms * 1000)};
   plan.classes = given.classes;
   plan.instances = given.instances;
   loaded_edge edge{cluster, plan};
@@ -82,10 +88,6 @@ json measure(test::store_processes& cluster, const row& what, const arguments& g
     std::printf("%s\n", what.name.c_str());
     print("full", full);
     print(given.rate > 0 ? "at rate" : "half load", half);
-    std::printf("  CPU us a flow:");
-    for (const auto& [who, time] : full["cpu_us_per_flow"].items())
-      std::printf("  %s %.2f", who.c_str(), time.get<double>());
-    std::printf("\n");
     std::fflush(stdout);
   }
   return {{"store", what.name},
@@ -131,6 +133,9 @@ int main(int argc, char** argv) {
   app.add_option("--rtt", given.central_rtt_ms, "Milliseconds to the central node and back")
       ->capture_default_str()
       ->check(CLI::Range(0.1, 1000.0));
+  app.add_option("--packet-in-delay", given.delay_ms, "Milliseconds: flow.packet_in_delay of a cluster file")
+      ->capture_default_str()
+      ->check(CLI::Range(0.0, 5.0));
   app.add_option("--classes", given.classes, "Of the chain")->capture_default_str()->check(CLI::Range(1, 16));
   app.add_option("--instances", given.instances, "Of each class")->capture_default_str()->check(CLI::Range(1, 64));
   app.add_option("--slots", given.slots, "Of the store")
@@ -141,7 +146,9 @@ int main(int argc, char** argv) {
       ->capture_default_str()
       ->check(CLI::Range(0, 1 << 20));
   app.add_option("--glocald", given.program, "The store nodes' program")->capture_default_str();
-  app.add_flag("--pin", given.pinned, "Deal the processors out to the edge and the three store nodes (cpu_set)");
+  app.add_flag("--pin,!--no-pin", given.pinned,
+               "Deal the processors out to the edge and the three store nodes (cpu_set), as by default, or leave them "
+               "to the kernel");
   app.add_flag("--json", given.as_json, "Print JSON instead of text");
   CLI11_PARSE(app, argc, argv);
   glocal::start_logging("bench_flow_setup", "warn");
@@ -170,6 +177,11 @@ int main(int argc, char** argv) {
     return 1;
   }
   if (given.as_json)
-    std::cout << json{{"window", given.window}, {"pinned", given.pinned}, {"rows", all}}.dump(2) << '\n';
+    std::cout << json{{"window", given.window},
+                      {"pinned", given.pinned},
+                      {"packet_in_delay_ms", given.delay_ms},
+                      {"rows", all}}
+                     .dump(2)
+              << '\n';
   return 0;
 }

@@ -5,6 +5,7 @@
 // Threading: one thread.
 
 #include "benchmarks/bench_flow_setup/loaded_switch.hpp"
+#include "dataplane/switch/switch_config.hpp"
 #include "tests/store/store_processes.hpp"
 
 #include <chrono>
@@ -26,6 +27,7 @@ struct edge_plan {
   std::chrono::microseconds central_rtt{0};
   /// In all runs together.
   std::size_t flows = 0;
+  std::chrono::nanoseconds packet_in_delay = dataplane::switch_config{}.packet_in_delay;
   /// Of the chain, and of each of these.
   int classes = 2, instances = 8;
 };

@@ -7,7 +7,9 @@
 
 #include <algorithm>
 #include <array>
+#include <condition_variable>
 #include <future>
+#include <mutex>
 #include <vector>
 
 #include <time.h>
@@ -19,12 +21,14 @@ using namespace dataplane;
 
 /// Packets that may be under way at once, whatever the load: what a slot of a hold's id can name.
 constexpr std::size_t most_under_way = 65'536;
-constexpr std::size_t burst = 32;
+constexpr std::size_t burst = 32, bursts_of_a_pause = 8;
 constexpr port_id subscriber_port = 0, underlay_port = 1;
 constexpr std::chrono::seconds last_answers{10};
 /// Not less: the host of a virtual machine counts shorter ones as work, and stops who has too much of it for up to a
 /// tenth of a second. With 50 us, 99 % of the flows took up to 130 ms at half load, and with this 0.8 ms.
 constexpr std::chrono::microseconds idle_pause{200};
+/// While what comes would only wait for the switch's next beat. An adaptive lcore looks at a card as often.
+constexpr std::chrono::microseconds pause_before_beat{1000};
 
 std::uint64_t now_ns() noexcept {
   return static_cast<std::uint64_t>(std::chrono::steady_clock::now().time_since_epoch().count());
@@ -91,13 +95,14 @@ private:
   std::vector<buffer*> free_;
 };
 
-switch_config tables(std::size_t flows) {
+switch_config tables(std::size_t flows, std::chrono::nanoseconds packet_in_delay) {
   switch_config out;
   out.paths = loaded_switch::paths;
   out.flows = flows + flows / 6 + most_under_way; // no source gets all of a table (flow_shares.hpp)
   out.entries_per_flow = 2;                       // one in each direction
   out.held_packets = out.holds = most_under_way;
   out.packet_ins_per_port = out.packet_ins_per_tenant = 0;
+  out.packet_in_delay = packet_in_delay;
   out.idle_timeout = std::chrono::hours{1};
   return out;
 }
@@ -111,8 +116,8 @@ bytes shortest_frame() {
 
 class loaded_switch::loop {
 public:
-  loop(std::size_t flows, lcore_channel& border)
-      : border_{border}, edge_{tables(flows), border, now_ns()}, first_packet_{shortest_frame()} {}
+  loop(const switch_config& config, lcore_channel& border)
+      : border_{border}, edge_{config, border, now_ns()}, first_packet_{shortest_frame()} {}
 
   void run() noexcept {
     name_thread("switch");
@@ -120,14 +125,20 @@ public:
       const auto now = now_ns();
       bool is_idle = !edge_.execute_commands(now, sink_);
       if (load_ != nullptr || (load_ = wanted_.exchange(nullptr)) != nullptr)
-        is_idle &= !offer(now);
-      // As an adaptive lcore does: where there are as few processors as here, the store nodes need this one.
-      if (is_idle)
-        std::this_thread::sleep_for(idle_pause);
+        is_idle &= !offer_all(now);
       if (now >= edge_.deadline())
         edge_.expire(now, sink_);
+      if (is_idle)
+        block();
     }
     edge_.shut_down(sink_);
+  }
+  void wake() noexcept {
+    {
+      const std::scoped_lock lock{mutex_};
+      is_woken_ = true;
+    }
+    woken_.notify_one();
   }
   void stop() noexcept { stopping_.store(true, std::memory_order_release); }
 
@@ -143,6 +154,30 @@ public:
   void ask(request& what) noexcept { wanted_.store(&what); }
 
 private:
+  /// As an adaptive lcore does, until a command comes: where there are as few processors as here, the store nodes need
+  /// this one.
+  void block() noexcept {
+    border_.arm_commands();
+    const auto now = now_ns(), deadline = edge_.deadline();
+    if (border_.has_commands() || deadline <= now)
+      return;
+    const auto pause_ns = std::min(to_ns(border_.has_news() ? pause_before_beat : idle_pause), deadline - now);
+    std::unique_lock lock{mutex_};
+    if (!woken_.wait_for(lock, std::chrono::nanoseconds{pause_ns}, [this] { return std::exchange(is_woken_, false); }))
+      return;
+    lock.unlock();
+    std::this_thread::yield(); // who gives one command mostly has more, and the same processor
+  }
+
+  /// Of an even load all that came during a pause, as it would have been taken before a deadline that has passed.
+  bool offer_all(std::uint64_t now) noexcept {
+    const std::size_t most = load_->load.rate > 0 ? bursts_of_a_pause : 1;
+    std::size_t bursts = 0;
+    while (bursts < most && offer(now))
+      ++bursts;
+    return bursts > 0;
+  }
+
   /// Whether there was anything to do.
   bool offer(std::uint64_t now) noexcept {
     auto& to_do = *load_;
@@ -240,6 +275,9 @@ private:
   }
 
   lcore_channel& border_;
+  std::mutex mutex_;
+  std::condition_variable woken_;
+  bool is_woken_ = false;
   buffers sink_;
   edge_switch edge_;
   const bytes first_packet_;
@@ -250,9 +288,12 @@ private:
 };
 
 // The agent's answers to all that may be under way fit into the ring, so that it never has to wait for room.
-loaded_switch::loaded_switch(std::size_t flows, std::function<void()> wake_agent)
-    : channel_{{.commands = most_under_way, .events = 2 * most_under_way}, std::move(wake_agent), [] {}},
-      loop_{std::make_unique<loop>(flows, channel_)}, thread_{[this] { loop_->run(); }} {}
+loaded_switch::loaded_switch(std::size_t flows, std::chrono::nanoseconds packet_in_delay,
+                             std::function<void()> wake_agent)
+    : channel_{{.commands = most_under_way, .events = 2 * most_under_way},
+               std::move(wake_agent),
+               [this] { loop_->wake(); }},
+      loop_{std::make_unique<loop>(tables(flows, packet_in_delay), channel_)}, thread_{[this] { loop_->run(); }} {}
 
 loaded_switch::~loaded_switch() {
   loop_->stop();

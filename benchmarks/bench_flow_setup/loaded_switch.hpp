@@ -46,8 +46,9 @@ public:
   /// As a daemon's by default.
   static constexpr std::size_t paths = 65'536;
 
-  /// @param flows in all runs together. @param wake_agent as of lcore_channel.
-  loaded_switch(std::size_t flows, std::function<void()> wake_agent);
+  /// @param flows in all runs together. @param packet_in_delay as of switch_config.
+  /// @param wake_agent as of lcore_channel.
+  loaded_switch(std::size_t flows, std::chrono::nanoseconds packet_in_delay, std::function<void()> wake_agent);
   ~loaded_switch();
   loaded_switch(const loaded_switch&) = delete;
   loaded_switch& operator=(const loaded_switch&) = delete;

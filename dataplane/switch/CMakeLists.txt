@@ -16,7 +16,7 @@ glocal_test(switch_test
     edge_switch_burst_test.cpp edge_switch_checks_test.cpp edge_switch_dormant_test.cpp edge_switch_errors_test.cpp edge_switch_fragments_test.cpp edge_switch_life_test.cpp edge_switch_moves_test.cpp edge_switch_three_tuple_test.cpp edge_switch_policing_test.cpp edge_switch_rewrite_test.cpp edge_switch_test.cpp eid_file_test.cpp eid_table_test.cpp edge_switch_probe_test.cpp edge_switch_trace_test.cpp figure3_test.cpp
     edge_switch_neighbours_test.cpp edge_switch_pass_test.cpp edge_switch_upkeep_test.cpp flow_program_test.cpp
     hash_index_test.cpp name_index_test.cpp
-    hold_buffer_test.cpp lcore_channel_test.cpp lcore_share_test.cpp rss_test.cpp vlan_ports_test.cpp warm_restart_test.cpp
+    hold_buffer_test.cpp lcore_channel_test.cpp lcore_share_test.cpp rss_test.cpp vlan_ports_test.cpp wake_moderation_test.cpp warm_restart_test.cpp
     edge_switch_chance_test.cpp
   LINKS glocal_switch_testing)
 

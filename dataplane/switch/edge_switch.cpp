@@ -15,6 +15,14 @@ bool is_for_all_lcores(const parsed_packet& parsed) noexcept {
   return is_neighbour_message(parsed) && (!parsed.is_ip() || parsed.l4_offset == parsed.l3_offset + ipv6_header_bytes);
 }
 
+wake_moderation::settings moderation_of(const switch_config& config, const lcore_channel& border) noexcept {
+  // What the agent takes in one turn (runtime/drain_ring.hpp). And no port runs out of holds for those that wait here.
+  constexpr std::size_t batch = 512;
+  return {.period_ns = to_ns(config.packet_in_delay),
+          .least_rate = config.packet_ins_of_busy,
+          .most_events = std::min({batch, config.holds / 4, border.most_events() / 4})};
+}
+
 std::uint64_t draw_nonce() {
   std::random_device entropy;
   return std::uint64_t{entropy()} << 32 | entropy();
@@ -23,9 +31,11 @@ std::uint64_t draw_nonce() {
 } // namespace
 
 edge_switch::edge_switch(const switch_config& config, lcore_channel& border, std::uint64_t now_ns)
-    : config_{config}, border_{border}, counters_{border.mutable_counters()},
-      file_{config.file, config.flows, config.paths}, paths_{config.paths}, flows_{config, counters_, file_},
-      holds_{{.holds = config.holds, .items = config.held_packets, .timeout_ns = to_ns(config.hold_timeout)}},
+    : config_{config}, border_{border}, moderation_{moderation_of(config, border)},
+      counters_{border.mutable_counters()}, file_{config.file, config.flows, config.paths}, paths_{config.paths},
+      flows_{config, counters_, file_}, holds_{{.holds = config.holds,
+                                                .items = config.held_packets,
+                                                .timeout_ns = to_ns(config.hold_timeout)}},
       fragments_{{.packets = config.fragmented_packets,
                   .held = config.held_fragments,
                   .timeout_ns = to_ns(config.fragment_timeout)}},
@@ -69,9 +79,17 @@ void edge_switch::begin(std::uint64_t now_ns, tx_sink& out) noexcept {
 
 void edge_switch::finish() noexcept {
   tx_.flush(*out_);
-  border_.publish();
+  if (border_.has_news()) [[unlikely]]
+    if (!moderation_.holds(now_ns_, counters_.packet_ins.value(), border_.unread_events()) ||
+        border_.has_unread_traces())
+      wake_agent();
   counters_.held_now.set(held());
   counters_.flows_now.set(flows_.size());
+}
+
+void edge_switch::wake_agent() noexcept {
+  moderation_.note_told();
+  border_.publish();
 }
 
 void edge_switch::process_burst(std::span<const packet> burst, std::uint64_t now_ns, tx_sink& out,
@@ -521,8 +539,8 @@ void edge_switch::miss_on_attachment(arrival& in, classifier_answer answer) noex
 }
 
 std::uint64_t edge_switch::deadline() const noexcept {
-  return std::min(
-      {neighbours_.deadline(), holds_.deadline(), fragments_.deadline(), disputed_.deadline(), upkeep_deadline()});
+  return std::min({neighbours_.deadline(), holds_.deadline(), fragments_.deadline(), disputed_.deadline(),
+                   upkeep_deadline(), moderation_.deadline()});
 }
 
 void edge_switch::expire(std::uint64_t now_ns, tx_sink& out) noexcept {
@@ -543,6 +561,8 @@ void edge_switch::expire(std::uint64_t now_ns, tx_sink& out) noexcept {
   look_again();
   keep_up();
   finish();
+  if (now_ns >= moderation_.deadline())
+    wake_agent();
 }
 
 void edge_switch::shut_down(tx_sink& out) noexcept {

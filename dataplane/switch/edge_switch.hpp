@@ -29,6 +29,7 @@
 #include "dataplane/switch/tracer.hpp"
 #include "dataplane/switch/tunnel_table.hpp"
 #include "dataplane/switch/tx_queue.hpp"
+#include "dataplane/switch/wake_moderation.hpp"
 #include "dataplane/wire/icmp_error.hpp"
 #include "dataplane/wire/neighbour.hpp"
 #include "dataplane/wire/simple_packet.hpp"
@@ -178,6 +179,7 @@ private:
   // edge_switch.cpp: in
   void begin(std::uint64_t now_ns, tx_sink& out) noexcept;
   void finish() noexcept;
+  void wake_agent() noexcept;
   [[nodiscard]] bool admit(const packet& frame, arrival& in) noexcept;
   [[nodiscard]] bool admit_from_underlay(const port_config& port, arrival& in) noexcept;
   [[nodiscard]] bool admit_from_host(const port_config& port, arrival& in) noexcept;
@@ -377,6 +379,7 @@ private:
 
   const switch_config config_;
   lcore_channel& border_;
+  wake_moderation moderation_;
   counters& counters_;
 
   port_table ports_;

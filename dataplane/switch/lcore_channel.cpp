@@ -6,6 +6,7 @@
 #include <bit>
 #include <cstdlib>
 #include <type_traits>
+#include <utility>
 
 namespace glocal::dataplane {
 namespace {
@@ -104,8 +105,9 @@ std::size_t lcore_channel::poll_traces(std::span<trace_record> out) {
   return count;
 }
 
-void lcore_channel::tell_agent() noexcept {
-  has_news_ = false;
+void lcore_channel::publish() noexcept {
+  if (!std::exchange(has_news_, false))
+    return;
   // Both: whichever ring had the news, the agent that is woken looks into both.
   const bool waits_for_events = events_.disarm(), waits_for_traces = traces_.disarm();
   if (waits_for_events || waits_for_traces)

@@ -81,12 +81,14 @@ public:
     has_news_ = true;
     return traces_.push(trace_record{step});
   }
-  /// Wakes the agent if it sleeps and there is something for it; once per burst. A burst without news costs one test:
-  /// to look whether the agent sleeps takes a fence, and to wake it microseconds.
-  void publish() noexcept {
-    if (has_news_) [[unlikely]]
-      tell_agent();
-  }
+  /// Whether something was emitted since publish().
+  [[nodiscard]] bool has_news() const noexcept { return has_news_; }
+  [[nodiscard]] std::size_t unread_events() const noexcept { return events_.size(); }
+  [[nodiscard]] bool has_unread_traces() const noexcept { return !traces_.empty(); }
+  [[nodiscard]] std::size_t most_events() const noexcept { return most_events_; }
+  /// Wakes the agent if it sleeps and there are news. To look whether it does takes a fence, and to wake it
+  /// microseconds.
+  void publish() noexcept;
   /// The lcore is about to block: a command wakes it. Check has_commands() again afterwards.
   void arm_commands() noexcept { commands_.arm(); }
   [[nodiscard]] bool has_commands() const noexcept { return !commands_.empty(); }
@@ -96,7 +98,6 @@ public:
 private:
   [[nodiscard]] event* next_event() noexcept { return events_.next(events_.capacity() - most_events_); }
   void reclaim() noexcept;
-  void tell_agent() noexcept;
 
   spsc_ring<command> commands_, retired_;
   const std::size_t most_events_;

@@ -127,6 +127,7 @@ switch_config share_of(const switch_config& whole, std::size_t lcore, const lcor
   out.flows = whole.flows / lcores + whole.flows / lcores / 8 + 1;
   out.packet_ins_per_port = share_of_rate(whole.packet_ins_per_port, lcores);
   out.packet_ins_per_tenant = share_of_rate(whole.packet_ins_per_tenant, lcores);
+  out.packet_ins_of_busy = share_of_rate(whole.packet_ins_of_busy, lcores);
   out.icmp_errors_per_port = share_of_rate(whole.icmp_errors_per_port, lcores);
   out.answers_neighbours = lcore == 0;
   if (!whole.file.path.empty())
