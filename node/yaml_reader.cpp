@@ -28,6 +28,8 @@ std::string as_name(std::string_view text) {
 }
 
 std::string shown(milliseconds duration) {
+  if (duration == 0ms)
+    return "0ms";
   return duration % 1h == 0ms   ? std::to_string(duration / 1h) + "h"
          : duration % 1s == 0ms ? std::to_string(duration / 1s) + "s"
                                 : std::to_string(duration.count()) + "ms";

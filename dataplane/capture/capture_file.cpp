@@ -59,8 +59,10 @@ capture_reader::capture_reader(pcap* handle) : handle_{handle}, link_{::pcap_dat
 expected<capture_reader, std::string> capture_reader::open(const std::filesystem::path& file) {
   char error[PCAP_ERRBUF_SIZE] = "";
   auto* handle = ::pcap_open_offline_with_tstamp_precision(file.c_str(), PCAP_TSTAMP_PRECISION_NANO, error);
-  if (handle == nullptr)
-    return unexpected{std::string{error}};
+  if (handle == nullptr) { // libpcap names the file in some of its errors, and callers do in all
+    const std::string why{error}, name = file.string() + ": ";
+    return unexpected{why.starts_with(name) ? why.substr(name.size()) : why};
+  }
   capture_reader out{handle};
   if (out.link_ != DLT_EN10MB && !shape_of(out.link_))
     return unexpected{"link type " + out.link_type() + " is not one of Ethernet, Linux cooked, raw IP and loopback"};

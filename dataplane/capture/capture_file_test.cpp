@@ -91,7 +91,7 @@ TEST_CASE("what is no capture, is cut short or of another link is refused with a
   const scratch_file file;
   file.fill("00010203");
   CHECK_FALSE(capture_reader::open(file.name()));
-  CHECK_FALSE(capture_reader::open("/no/such/file"));
+  CHECK(capture_reader::open("/no/such/file").error() == "No such file or directory");
   file.fill(pcap_of(127, "00"));
   auto other = capture_reader::open(file.name());
   REQUIRE_FALSE(other);
