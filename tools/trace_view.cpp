@@ -301,7 +301,7 @@ std::string step_words(const json& step) {
     return "its path has changed: this edge and the one at " + field_text(step, "disputed_with") +
            " send it to each other until both know";
   if (what == "held")
-    return "behind the first packet of its flow or path";
+    return "behind the first packet of its flow or path, or until its first fragment";
   if (what == "released" || what == "passed")
     return (what == "passed" ? "to go by its destination, after " : "after ") + microseconds_of(step, "held_us");
   if (what == "path_step") {

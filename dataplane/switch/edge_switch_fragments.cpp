@@ -25,6 +25,8 @@ bool edge_switch::admit_fragment(arrival& in) noexcept {
     return true;
   case table::verdict::waits:
     if (fragments_.hold(answer.packet, in, now_ns_, give_way)) {
+      if (in.frame.is_traced()) [[unlikely]]
+        tracer_.held(in.frame);
       note_held();
       return false;
     }
@@ -41,6 +43,8 @@ void edge_switch::release_fragments() noexcept {
   const auto count = std::exchange(begun_count_, 0);
   for (const auto packet : std::span{begun_packets_}.first(count)) {
     while (auto in = fragments_.take(packet)) {
+      if (in->frame.is_traced()) [[unlikely]]
+        tracer_.released(in->frame, now_ns_ - in->received_ns, false);
       fragments_.describe(packet, in->parsed);
       if (!follow_entry(*in))
         miss(*in);

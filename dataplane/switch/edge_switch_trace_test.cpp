@@ -59,6 +59,15 @@ TEST_CASE("each way through an edge has its steps") {
                              "dropped store_unavailable", std::string{"received port 0 "} + forward_flow, "hit refused",
                              "dropped store_unavailable"});
   }
+  SECTION("a fragment that comes before the first one") {
+    const auto whole = query().payload(bytes(2000)).build();
+    trace(it);
+    it.receive(host, fragment_of(whole, 7, 1200, 1200));
+    CHECK(texts(it).back() == "held");
+    it.now_ns += 5000;
+    it.receive(host, fragment_of(whole, 7, 0, 1200));
+    CHECK(std::ranges::count(texts(it), "released 5000") == 1);
+  }
   SECTION("refused to pass") {
     trace(it);
     it.receive(host, request().build());

@@ -30,6 +30,13 @@ def frame(source, destination, sport, dport, flags=0x02, ttl=64):
     return bytes.fromhex("aabbccddeeff1122334455660800") + head + tcp
 
 
+def piece(offset, data, more):
+    head = struct.pack("!BBHHHBBH4s4s", 0x45, 0, 20 + len(data), 9, more << 13 | offset // 8, 64, 17, 0,
+                       socket.inet_aton("10.1.0.7"), socket.inet_aton("203.0.113.9"))
+    head = head[:10] + struct.pack("!H", checksum(head)) + head[12:]
+    return bytes.fromhex("aabbccddeeff1122334455660800") + head + data
+
+
 def pcap(*packets):
     out = struct.pack("<IHHiIII", 0xA1B2C3D4, 2, 4, 0, 0, 65535, 1)
     for time, data in packets:
@@ -61,6 +68,11 @@ class ReplayTest(unittest.TestCase):
         self.assertRegex(lines[3], "→ dropped: ttl_expired")
         self.assertIn("4 packets, 3 of them at this edge, 3 frames sent", lines)
         self.assertEqual(done.stderr, b"")
+
+    def test_a_fragment_that_waits_for_the_first_one_has_its_end(self):
+        first, last = piece(0, struct.pack("!HHHH", 5000, 53, 128, 0) + bytes(56), True), piece(64, bytes(64), False)
+        self.assertIn(b"verdicts    forwarded: 2\n", replay(pcap((0, last), (0.01, first))).stdout)
+        self.assertIn("→ dropped: fragment_unknown", replay(pcap((0, last), (5, REQUEST))).stdout.decode())
 
     def test_the_line_of_the_rule_is_that_of_the_file(self):
         place = re.search(r"figure3\.yaml:(\d+)", replay(CAPTURE).stdout.decode())
