@@ -48,8 +48,8 @@ struct switch_config {
   /// above allow; modest ones have a reserve beyond, so that they go first on a port that they share. 0: none is.
   std::uint32_t packet_ins_of_modest = 200;
   std::chrono::nanoseconds modest_burst = std::chrono::milliseconds{500};
-  /// From so many packet-ins a second on, the agent is woken once in `packet_in_delay` (wake_moderation.hpp); 0 of
-  /// that: always at once. A round of the store has to fit in, with time to spare.
+  /// From so many packet-ins a second on, the agent is woken once in `packet_in_delay` (wake_moderation.hpp). A
+  /// round of the store has to fit in, with time to spare. With a delay of 0 it is always woken at once.
   std::uint32_t packet_ins_of_busy = 10'000;
   std::chrono::nanoseconds packet_in_delay = std::chrono::milliseconds{2};
   /// Flows that hosts may begin in one burst of a port that is behind: each costs as much as tens of other packets.

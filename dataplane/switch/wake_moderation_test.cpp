@@ -1,6 +1,7 @@
 #include "dataplane/switch/wake_moderation.hpp"
 
 #include "dataplane/switch/testing/edge_bench.hpp"
+#include "dataplane/switch/testing/trace_lines.hpp"
 
 using namespace glocal;
 using namespace glocal::dataplane;
@@ -62,6 +63,15 @@ TEST_CASE("a full batch of new flows waits for no beat") {
   asking_edge it;
   it.begin_flows(200, 0ns);
   CHECK(it.begin_flows(1024, 0ns) == 2);
+}
+
+TEST_CASE("a traced packet waits for no beat") {
+  asking_edge it;
+  it.begin_flows(300, 0ns);
+  REQUIRE(it.channel.has_news());
+  trace(it);
+  it.begin_flows(1, 0ns);
+  CHECK_FALSE(it.channel.has_news());
 }
 
 TEST_CASE("without a delay the agent hears of each new flow at once") {
