@@ -10,8 +10,8 @@ glocal_library(glocal_actors_store
 target_precompile_headers(glocal_actors_store REUSE_FROM glocal_caf_pch)
 
 glocal_test(actors_store_test
-  SOURCES actor_store_test.cpp attempts_test.cpp digest_actor_test.cpp embedded_register_test.cpp engine_pace_test.cpp group_gate_test.cpp
-          placement_actor_test.cpp request_round_test.cpp store_cache_test.cpp store_faults_test.cpp store_large_test.cpp store_memory_test.cpp
+  SOURCES actor_store_test.cpp attempts_test.cpp digest_actor_test.cpp embedded_register_test.cpp engine_pace_test.cpp engine_rest_test.cpp
+          group_gate_test.cpp placement_actor_test.cpp request_round_test.cpp store_cache_test.cpp store_faults_test.cpp store_large_test.cpp store_memory_test.cpp
           store_register_kinds_test.cpp store_register_test.cpp store_repeats_test.cpp store_resize_test.cpp store_slow_disk_test.cpp
           store_threads_test.cpp background_window_test.cpp watch_queue_test.cpp store_leases_test.cpp store_disk_stories_test.cpp
           store_power_stories_test.cpp log_actor_test.cpp store_bursts_test.cpp replica_outbox_test.cpp link_window_test.cpp store_thin_links_test.cpp

@@ -117,7 +117,7 @@ void engine_actor::take_time(double done) {
   if (first == engine_pace::move::yield)
     std::this_thread::yield();
   while (next() == engine_pace::move::wait)
-    std::this_thread::sleep_for(engine_pace::rest);
+    backlog_->rest().take(engine_pace::least_rest, engine_pace::longest_rest);
 }
 
 /// Parts are gathered, so that a snapshot makes few files. Those of all slots together take a quarter of a group.

@@ -5,6 +5,8 @@
 //
 // Threading: any thread.
 
+#include "actors/store/engine_rest.hpp"
+
 #include <atomic>
 #include <chrono>
 #include <cstddef>
@@ -38,6 +40,7 @@ public:
     while (full() && !is_closed())
       std::this_thread::sleep_for(step);
   }
+  [[nodiscard]] engine_rest& rest() noexcept { return rest_; }
 
 private:
   static constexpr std::chrono::milliseconds step{1};
@@ -45,6 +48,7 @@ private:
   std::atomic<std::size_t> bytes_{0};
   std::atomic<int> awaited_{0};
   std::atomic<bool> is_closed_{false};
+  engine_rest rest_;
 };
 
 } // namespace glocal::actors

@@ -46,7 +46,7 @@ std::chrono::nanoseconds pause_after(std::int64_t records) {
 
 } // namespace
 
-log_actor::log_actor(caf::actor_config& config, store_storage storage, std::shared_ptr<const engine_backlog> backlog,
+log_actor::log_actor(caf::actor_config& config, store_storage storage, std::shared_ptr<engine_backlog> backlog,
                      std::shared_ptr<group_gate> gate, std::shared_ptr<sync_meter> meter)
     : runtime::observed_actor{config, "store log", "store/log"}, storage_{std::move(storage)},
       backlog_{std::move(backlog)}, gate_{std::move(gate)}, meter_{std::move(meter)} {}
@@ -224,6 +224,7 @@ void log_actor::flush() {
       return fail(synced.error().message);
     for (auto& waiting : std::exchange(waiters_, {}))
       send(waiting.shard, std::move(waiting.done));
+    backlog_->rest().note_synced();
   }
   for (const auto& each : std::exchange(releases_, {}))
     if (const auto released = release(each.slot, each.index); !released)

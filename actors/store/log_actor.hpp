@@ -30,7 +30,7 @@ public:
   /// Appended bytes in one group: bounds its memory and the time of a sync.
   static constexpr std::size_t max_group_bytes = std::size_t{4} << 20;
 
-  log_actor(caf::actor_config& config, store_storage storage, std::shared_ptr<const engine_backlog> backlog,
+  log_actor(caf::actor_config& config, store_storage storage, std::shared_ptr<engine_backlog> backlog,
             std::shared_ptr<group_gate> gate, std::shared_ptr<sync_meter> meter);
 
   caf::behavior make_behavior() override;
@@ -50,7 +50,7 @@ private:
   void fail(const std::string& why);
 
   store_storage storage_;
-  std::shared_ptr<const engine_backlog> backlog_;
+  std::shared_ptr<engine_backlog> backlog_;
   std::shared_ptr<group_gate> gate_;
   std::shared_ptr<sync_meter> meter_;
   std::optional<store::segment_log> log_;
