@@ -171,6 +171,8 @@ struct flow_settings {
   std::uint32_t capacity = 65'536;
   /// How long first packets wait for a decision before the service's `on_store_loss` speaks.
   std::chrono::milliseconds hold_timeout{2'000};
+  /// Packets that wait for a decision at once, and flows that do, on each lcore.
+  std::uint32_t held_packets = 1024;
   /// How long a new flow may wait for others, to be decided with them, where many begin; 0: not at all.
   std::chrono::milliseconds packet_in_delay{2};
   /// New flows a second that a port, and all ports of a tenant at an edge, may have decided; 0: no bound.

@@ -103,4 +103,13 @@ TEST_CASE("new flows need not wait for each other") {
   CHECK(lab.value().flow.packet_in_delay.count() == 0);
 }
 
+TEST_CASE("no more packets are held than a hold's id can name") {
+  const auto held = [](const std::string& count) {
+    return load_cluster(with_chain("[firewall]") + "flow: {held_packets: " + count + "}\n", "lab.yaml");
+  };
+  CHECK(held("65536").value().flow.held_packets == 65'536);
+  CHECK_FALSE(held("65537"));
+  CHECK_FALSE(held("1023"));
+}
+
 } // namespace glocal::node

@@ -94,8 +94,8 @@ private:
   void flow(const value& v, flow_settings& out) {
     if (!keys(v, "flow",
               {"key", "exact_match", "idle_timeout", "established_timeout", "hard_timeout", "closed_linger", "capacity",
-               "when_full", "hold_timeout", "packet_in_delay", "new_flows_per_port", "new_flows_per_tenant",
-               "neighbours", "paths"},
+               "when_full", "hold_timeout", "held_packets", "packet_in_delay", "new_flows_per_port",
+               "new_flows_per_tenant", "neighbours", "paths"},
               {}))
       return;
     with(v, "key", [&](auto& e) {
@@ -115,6 +115,7 @@ private:
     with(v, "neighbours", [&](auto& e) { number(e, "neighbours", 2048, 1u << 22, out.neighbours); });
     with(v, "paths", [&](auto& e) { number(e, "paths", 4096, 1u << 20, out.paths); });
     with(v, "hold_timeout", [&](auto& e) { duration(e, "hold_timeout", 10ms, 60s, out.hold_timeout); });
+    with(v, "held_packets", [&](auto& e) { number(e, "held_packets", 1024, 1u << 16, out.held_packets); });
     with(v, "packet_in_delay", [&](auto& e) { duration(e, "packet_in_delay", 0ms, 5ms, out.packet_in_delay); });
     const auto rate = [&](const char* key, std::uint32_t& to) {
       with(v, key, [&](auto& e) { number(e, key, 0, greatest_flow_rate, to); });

@@ -44,6 +44,7 @@ dataplane::switch_config switch_tables_of(const cluster_config& config) noexcept
   out.established_timeout = config.flow.established_timeout;
   out.closed_linger = config.flow.closed_linger;
   out.hold_timeout = config.flow.hold_timeout + hold_grace;
+  out.held_packets = out.holds = config.flow.held_packets;
   out.packet_in_delay = config.flow.packet_in_delay;
   out.packet_ins_per_port = config.flow.new_flows_per_port;
   out.packet_ins_per_tenant = config.flow.new_flows_per_tenant;

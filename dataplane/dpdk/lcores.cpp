@@ -136,10 +136,9 @@ lcores::lcores() = default;
 expected<std::unique_ptr<lcores>, lcore_error> lcores::start(eal&, const lcore_config& config,
                                                              const std::function<void()>& wake_agent) {
   std::unique_ptr<lcores> made{new lcores};
-  // DPDK's names are short (RTE_MEMPOOL_NAMESIZE).
   const auto count = std::clamp<std::size_t>(config.lcores, 1, max_lcores);
-  made->buffers_.reset(create_buffer_pool((config.name.substr(0, 15) + "-bufs").c_str(),
-                                          (config.buffers + 1) * static_cast<unsigned>(count) - 1));
+  // DPDK's names are short (RTE_MEMPOOL_NAMESIZE), and it wastes least at a power of two less one.
+  made->buffers_.reset(create_buffer_pool((config.name.substr(0, 15) + "-bufs").c_str(), config.buffers() - 1));
   if (made->buffers_ == nullptr)
     return unexpected{lcore_error::no_buffers};
   const auto& file = config.tables.file.path;
@@ -147,9 +146,10 @@ expected<std::unique_ptr<lcores>, lcore_error> lcores::start(eal&, const lcore_c
   const auto left_out = carry_flows_over(config.tables, spread);
   // Channels and stage are made before the loops, and wake them only once these run.
   const auto wake = [raw = made.get()](std::size_t lcore) { raw->loops_[lcore]->wake(); };
+  const auto rings = lcore_channel::sizes::for_holds(config.tables.holds);
   std::vector<std::unique_ptr<lcore_channel>> channels;
   for (std::size_t i = 0; i < count; ++i)
-    channels.push_back(std::make_unique<lcore_channel>(config.rings, wake_agent, [wake, i] { wake(i); }));
+    channels.push_back(std::make_unique<lcore_channel>(rings, wake_agent, [wake, i] { wake(i); }));
   channels.front()->mutable_counters().flows_forgotten.add(left_out);
   made->border_ = std::make_unique<lcore_group>(spread, std::move(channels));
   made->stage_ = std::make_unique<rss_stage>(spread, wake);

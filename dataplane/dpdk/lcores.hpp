@@ -19,6 +19,7 @@
 #include "dataplane/switch/lcore_group.hpp"
 #include "dataplane/switch/switch_config.hpp"
 
+#include <algorithm>
 #include <array>
 #include <functional>
 #include <memory>
@@ -47,10 +48,15 @@ struct lcore_config {
   switch_config tables;
   /// Of the edge's own ports. Routes that a former process kept are believed only where it is the same.
   std::uint64_t ports_fingerprint = 0;
-  lcore_channel::sizes rings;
-  /// Packet buffers of each lcore: what may be held (2,048 with the defaults of switch_config), and a burst per port on
-  /// its way. DPDK wastes least at a power of two less one; 2.4 KB each.
-  unsigned buffers = 4095;
+  /// Of each lcore, besides those of `tables.held_packets`: for what waits for anything else, and a burst per port on
+  /// its way.
+  unsigned other_buffers = 3072;
+
+  /// Packet buffers of all lcores, 2.4 KB each.
+  [[nodiscard]] unsigned buffers() const noexcept {
+    return static_cast<unsigned>(std::clamp<std::size_t>(lcores, 1, max_lcores) *
+                                 (tables.held_packets + other_buffers));
+  }
 };
 
 enum class lcore_error {

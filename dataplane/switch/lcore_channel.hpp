@@ -12,6 +12,7 @@
 #include "dataplane/switch/counters.hpp"
 #include "dataplane/switch/southbound.hpp"
 
+#include <algorithm>
 #include <functional>
 
 namespace glocal::dataplane {
@@ -28,6 +29,12 @@ public:
     std::size_t events = 2048;
     /// Steps of traced packets: some hundred packets between two looks of the agent; 256 KB.
     std::size_t traces = 2048;
+
+    /// Of a switch with so many (switch_config::holds): the questions and answers of all of them fit.
+    [[nodiscard]] static sizes for_holds(std::size_t holds) noexcept {
+      const sizes least;
+      return {.commands = std::max(least.commands, holds), .events = std::max(least.events, 2 * holds)};
+    }
   };
 
   /// @param wake_agent called on the lcore, @param wake_lcore on the agent's thread; neither may throw or block.

@@ -29,7 +29,7 @@ struct switch_config {
   std::size_t held_packets_per_flow = 32;
   /// A path new to this edge may be many flows' first: a page load opens dozens of connections on it at once.
   std::size_t held_packets_per_path = 256;
-  /// Packets held in all. They pin packet buffers, so this stays well below the buffer pool (dataplane/dpdk).
+  /// Packets held in all. Each pins a packet buffer (lcore_config::buffers).
   std::size_t held_packets = 1024;
   /// Flows and paths that wait at once. Each has a packet-in outstanding, which bounds those too.
   std::size_t holds = 1024;

@@ -55,8 +55,8 @@ using namespace std::chrono_literals;
 namespace {
 
 constexpr auto stop_patience = 10s;
-/// Of DPDK: the packet buffers of an lcore take 10 MB, in pieces that leave gaps; the rest is for ports' rings.
-constexpr unsigned buffers_mb = 24, memory_besides_buffers_mb = 8;
+/// Of DPDK: a packet buffer takes 2.4 KB, in pieces that leave gaps; the rest is for ports' rings.
+constexpr unsigned buffer_kb = 6, memory_besides_buffers_mb = 8;
 /// A store on etcd hears by its heartbeats that a stream has gone silent; each new one begins with what it missed.
 constexpr auto etcd_stream_time = 10min;
 
@@ -71,7 +71,7 @@ dataplane::lcore_config lcore_config_of(const cluster_config& config, const node
   dataplane::lcore_config out;
   out.poll = config.poll == poll_mode::busy ? dataplane::polling::busy : dataplane::polling::adaptive;
   out.lcores = self.lcores;
-  out.buffers += dataplane::buffers_of_a_card * static_cast<unsigned>(cards_of(ports).size());
+  out.other_buffers += dataplane::buffers_of_a_card * static_cast<unsigned>(cards_of(ports).size());
   out.tables = switch_tables_of(config);
   out.tables.awaits_rules = true;
   out.tables.file = flow_file_of(config, ports, run_dir / (self.name + ".flows"));
@@ -364,7 +364,8 @@ expected<void, std::string> daemon::parts::start_lcore() {
     devices.insert(port.device);
   dataplane::port::prepare(devices);
   const auto cards = cards_of(ports);
-  const auto memory_mb = memory_besides_buffers_mb + buffers_mb * self.lcores * static_cast<unsigned>(1 + cards.size());
+  const auto wanted = lcore_config_of(config, self, options.run_dir);
+  const auto memory_mb = memory_besides_buffers_mb + wanted.buffers() * buffer_kb / 1024;
   auto eal = dataplane::eal::start(
       {.name = "glocal-" + self.name, .memory_mb = memory_mb, .huge_pages = !cards.empty(), .cards = cards});
   if (!eal)
@@ -382,7 +383,7 @@ expected<void, std::string> daemon::parts::start_lcore() {
     if (const auto actor = actors->find(agent))
       caf::anon_send(actor, runtime::wake_atom_v);
   };
-  auto running = dataplane::lcores::start(*environment, lcore_config_of(config, self, options.run_dir), wake);
+  auto running = dataplane::lcores::start(*environment, wanted, wake);
   if (!running)
     return unexpected{std::string{running.error() == dataplane::lcore_error::no_buffers
                                       ? "no memory for packet buffers"

@@ -53,9 +53,10 @@ bool waits(const replayed_packet& packet) {
 struct edge_replay::parts {
   parts(const cluster_config& cluster, const node_config& node, replay_options how, packet_sink packets,
         frame_sink frames)
-      : config{cluster}, self{node}, options{std::move(how)}, on_packet{std::move(packets)}, on_frame{std::move(
-                                                                                                 frames)},
-        channel{{}, [this] { wake_agent(); }, [] {}}, border{channel}, pipeline{switch_tables_of(cluster), channel} {}
+      : config{cluster}, self{node}, options{std::move(how)}, on_packet{std::move(packets)},
+        on_frame{std::move(frames)}, channel{dataplane::lcore_channel::sizes::for_holds(cluster.flow.held_packets),
+                                             [this] { wake_agent(); }, [] {}},
+        border{channel}, pipeline{switch_tables_of(cluster), channel} {}
   ~parts() { pipeline.shut_down(pool); }
 
   [[nodiscard]] expected<void, std::string> start();
