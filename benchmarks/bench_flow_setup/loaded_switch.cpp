@@ -1,6 +1,7 @@
 #include "benchmarks/bench_flow_setup/loaded_switch.hpp"
 
 #include "base/thread.hpp"
+#include "benchmarks/latencies.hpp"
 #include "dataplane/switch/edge_switch.hpp"
 #include "dataplane/wire/checksum.hpp"
 #include "dataplane/wire/testing/packet_builder.hpp"
@@ -19,7 +20,7 @@ namespace {
 
 using namespace dataplane;
 
-/// Packets that may be under way at once, whatever the load: what a slot of a hold's id can name.
+/// Packets that may be under way at once, whatever the load: the most that `flow.held_packets` may be.
 constexpr std::size_t most_under_way = 65'536;
 constexpr std::size_t burst = 32, bursts_of_a_pause = 8;
 constexpr port_id subscriber_port = 0, underlay_port = 1;
@@ -43,7 +44,7 @@ double thread_cpu_seconds() noexcept {
 /// The buffers of a switch without devices, and the clock of each packet in one.
 class buffers final : public tx_sink {
 public:
-  buffers() : storage_(most_under_way + burst) {
+  explicit buffers(std::size_t flows) : times{flows}, storage_(most_under_way + burst) {
     free_.reserve(storage_.size());
     for (auto& each : storage_)
       free_.push_back(&each);
@@ -66,7 +67,7 @@ public:
     const auto now = now_ns();
     for (const auto& each : sent) {
       if (const auto due = static_cast<buffer*>(each.handle)->due_ns; due != 0) {
-        times->record(now - due);
+        times.record(now - due);
         ++set_up;
       }
       release(each);
@@ -82,7 +83,7 @@ public:
   }
 
   std::uint64_t set_up = 0;
-  std::unique_ptr<histogram> times = std::make_unique<histogram>();
+  latencies times;
 
 private:
   static constexpr std::uint16_t headroom = 128;
@@ -117,7 +118,7 @@ bytes shortest_frame() {
 class loaded_switch::loop {
 public:
   loop(const switch_config& config, lcore_channel& border)
-      : border_{border}, edge_{config, border, now_ns()}, first_packet_{shortest_frame()} {}
+      : border_{border}, sink_{config.flows}, edge_{config, border, now_ns()}, first_packet_{shortest_frame()} {}
 
   void run() noexcept {
     name_thread("switch");
@@ -187,7 +188,7 @@ private:
       to_do.drops = drops();
       to_do.cpu_seconds = thread_cpu_seconds();
       sink_.set_up = 0;
-      sink_.times = std::make_unique<histogram>();
+      sink_.times.clear();
     }
     if (now >= router_due_ns_)
       meet_router(now);
@@ -247,11 +248,10 @@ private:
       }
     out.seconds = static_cast<double>(now - load_->begun_ns) / 1e9;
     out.switch_cpu_seconds = thread_cpu_seconds() - load_->cpu_seconds;
-    const auto at = [&](double quantile) { return static_cast<double>(sink_.times->quantile(quantile)) / 1e3; };
-    out.p50_us = at(0.5);
-    out.p99_us = at(0.99);
-    out.p999_us = at(0.999);
-    out.max_us = static_cast<double>(sink_.times->max()) / 1e3;
+    out.p50_us = sink_.times.quantile_us(0.5);
+    out.p99_us = sink_.times.quantile_us(0.99);
+    out.p999_us = sink_.times.quantile_us(0.999);
+    out.max_us = sink_.times.quantile_us(1);
     std::exchange(load_, nullptr)->done.set_value(out);
   }
 
@@ -287,12 +287,9 @@ private:
   std::atomic<bool> stopping_{false};
 };
 
-// The agent's answers to all that may be under way fit into the ring, so that it never has to wait for room.
 loaded_switch::loaded_switch(std::size_t flows, std::chrono::nanoseconds packet_in_delay,
                              std::function<void()> wake_agent)
-    : channel_{{.commands = most_under_way, .events = 2 * most_under_way},
-               std::move(wake_agent),
-               [this] { loop_->wake(); }},
+    : channel_{lcore_channel::sizes::for_holds(most_under_way), std::move(wake_agent), [this] { loop_->wake(); }},
       loop_{std::make_unique<loop>(tables(flows, packet_in_delay), channel_)}, thread_{[this] { loop_->run(); }} {}
 
 loaded_switch::~loaded_switch() {

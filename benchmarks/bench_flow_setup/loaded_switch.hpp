@@ -6,7 +6,6 @@
 // from when the packet was due, not from when it came in, so that a switch that falls behind does not look better for
 // it. Threading: construct, run and destroy on one thread; the southbound border is the switch agent's.
 
-#include "base/histogram.hpp"
 #include "dataplane/switch/lcore_channel.hpp"
 #include "dataplane/switch/switch_config.hpp"
 

@@ -2,11 +2,10 @@
 
 #include "benchmarks/bench_switch/environment.hpp"
 #include "benchmarks/bench_switch/workload.hpp"
+#include "benchmarks/latencies.hpp"
 #include "benchmarks/median.hpp"
 #include "dataplane/switch/switch_rules.hpp"
 #include "tests/support/child_process.hpp"
-
-#include "base/histogram.hpp"
 
 #include <rte_dev.h>
 #include <rte_ethdev.h>
@@ -28,6 +27,7 @@ namespace {
 using namespace dataplane;
 
 constexpr std::uint16_t burst = 32;
+constexpr double most_mpps = 100;
 constexpr unsigned buffers = 16'383;
 constexpr std::uint64_t patience_ns = 10'000'000'000;
 /// When a packet was due: the first eight bytes behind the UDP header.
@@ -61,7 +61,6 @@ struct forwarder {
 };
 
 struct heard {
-  histogram latency;
   std::uint64_t sent = 0, received = 0;
   double seconds = 0;
 
@@ -70,12 +69,18 @@ struct heard {
 
 class source {
 public:
-  source(const std::vector<bytes>& frames, rte_mempool& from) : frames_{frames}, buffers_{from} {}
+  /// @param longest_seconds of a play().
+  source(const std::vector<bytes>& frames, rte_mempool& from, double longest_seconds)
+      : frames_{frames}, buffers_{from}, times_{static_cast<std::size_t>(longest_seconds * most_mpps * 1e6)} {}
+
+  /// Of the last play().
+  [[nodiscard]] latencies& times() noexcept { return times_; }
 
   /// @param mpps 0: as fast as they are taken.
-  [[nodiscard]] std::unique_ptr<heard> play(const forwarder& through, double mpps, double seconds) {
+  [[nodiscard]] heard play(const forwarder& through, double mpps, double seconds) {
     take_back(through, nullptr); // what came too late before
-    auto out = std::make_unique<heard>();
+    heard out;
+    times_.clear();
     const auto begin = now_ns();
     const auto length = static_cast<std::uint64_t>(seconds * 1e9);
     std::array<rte_mbuf*, burst> going;
@@ -83,9 +88,9 @@ public:
     for (std::uint64_t now = begin; now - begin < length; now = now_ns()) {
       const auto due =
           mpps > 0 ? static_cast<std::uint64_t>(static_cast<double>(now - begin) * mpps / 1e3) : UINT64_MAX;
-      while (waiting < burst && out->sent + waiting < due) {
+      while (waiting < burst && out.sent + waiting < due) {
         const auto planned =
-            mpps > 0 ? begin + static_cast<std::uint64_t>(static_cast<double>(out->sent + waiting) * 1e3 / mpps) : now;
+            mpps > 0 ? begin + static_cast<std::uint64_t>(static_cast<double>(out.sent + waiting) * 1e3 / mpps) : now;
         auto* made = make(planned);
         if (made == nullptr)
           break;
@@ -94,15 +99,15 @@ public:
       const auto taken = rte_eth_tx_burst(through.to, 0, going.data(), waiting);
       std::copy(going.begin() + taken, going.begin() + waiting, going.begin());
       waiting = static_cast<std::uint16_t>(waiting - taken);
-      out->sent += taken;
-      take_back(through, out.get());
+      out.sent += taken;
+      take_back(through, &out);
     }
-    out->seconds = seconds;
+    out.seconds = seconds;
     for (std::uint16_t i = 0; i < waiting; ++i)
       rte_pktmbuf_free(going[i]);
     // The last ones are still on their way.
-    for (const auto end = now_ns(); out->received < out->sent && now_ns() - end < 20'000'000;)
-      take_back(through, out.get());
+    for (const auto end = now_ns(); out.received < out.sent && now_ns() - end < 20'000'000;)
+      take_back(through, &out);
     return out;
   }
 
@@ -127,7 +132,7 @@ private:
         if (of != nullptr) {
           std::uint64_t due = 0;
           std::memcpy(&due, rte_pktmbuf_mtod(came[i], const char*) + due_at, sizeof due);
-          of->latency.record(now > due ? now - due : 0);
+          times_.record(now > due ? now - due : 0);
           ++of->received;
         }
         rte_pktmbuf_free(came[i]);
@@ -139,6 +144,7 @@ private:
 
   const std::vector<bytes>& frames_;
   rte_mempool& buffers_;
+  latencies times_;
   std::size_t next_ = 0;
 };
 
@@ -203,22 +209,22 @@ std::vector<latency_row> measure_latency(const latency_plan& plan) {
   if (!all.empty())
     add("testpmd", "/usr/bin/env", testpmd_words((scratch / "testpmd").string()));
 
-  source packets{frames, *pool};
+  source packets{frames, *pool, plan.piece_seconds};
   std::vector<double> loads;
   for (std::size_t i = 0; i < plan.pieces; ++i)
     for (auto& each : all) {
       each.process->resume();
       (void)packets.play(each, 0, plan.piece_seconds / 2); // every flow is known, and every cache is warm
-      each.peak.push_back(packets.play(each, 0, plan.piece_seconds / 2)->mpps());
+      each.peak.push_back(packets.play(each, 0, plan.piece_seconds / 2).mpps());
       // Of the peak of this moment: whoever else has the other half of a core changes it by up to a half.
       if (&each == &all.front())
         loads.push_back(plan.load * each.peak.back());
       const auto told = packets.play(each, loads.back(), plan.piece_seconds);
       each.process->stop();
-      each.p50.push_back(static_cast<double>(told->latency.quantile(0.5)) / 1e3);
-      each.p99.push_back(static_cast<double>(told->latency.quantile(0.99)) / 1e3);
-      each.p999.push_back(static_cast<double>(told->latency.quantile(0.999)) / 1e3);
-      each.lost.push_back(1 - static_cast<double>(told->received) / static_cast<double>(told->sent));
+      each.p50.push_back(packets.times().quantile_us(0.5));
+      each.p99.push_back(packets.times().quantile_us(0.99));
+      each.p999.push_back(packets.times().quantile_us(0.999));
+      each.lost.push_back(1 - static_cast<double>(told.received) / static_cast<double>(told.sent));
     }
   std::vector<latency_row> out;
   for (auto& each : all) {
