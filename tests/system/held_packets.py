@@ -11,7 +11,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts" /
 from figure3 import CLUSTER, CONFIG, EDGES, GOOD  # noqa: E402
 from lab import await_edges, daemons, edited, eventually, glocal, in_host, run_scenario  # noqa: E402
 
-# More than an lcore has buffers, holds or room for events by default. A port gets half of the holds.
+# More than an lcore has buffers or holds by default. A port gets half of the holds.
 FLOWS, HELD_PACKETS = 6000, 16384
 # Fewer than a socket's ring takes.
 AT_ONCE = 200
