@@ -6,5 +6,5 @@ target_compile_definitions(bench_switch PRIVATE PEERS_SCRIPT="${CMAKE_CURRENT_SO
 # It starts, forwards and counts; what it measures in so short a time says nothing.
 add_test(NAME bench_switch_smoke
          COMMAND Python3::Interpreter ${PROJECT_SOURCE_DIR}/benchmarks/prints_json.py
-                 $<TARGET_FILE:bench_switch> --rules 100 --flows 64 --seconds 0.02 --no-testpmd --entries 10000 --json)
+                 $<TARGET_FILE:bench_switch> --rules 100 --flows 64 --frame 64,1500 --seconds 0.02 --no-testpmd --entries 10000 --json)
 set_tests_properties(bench_switch_smoke PROPERTIES LABELS bench TIMEOUT 120)

@@ -385,6 +385,10 @@ int main(int argc, char** argv) {
     std::fprintf(stderr, "bench_switch: %s can't be written\n", wanted.svg.c_str());
     return 1;
   }
+  if (std::ranges::any_of(rows, [](const row& each) { return each.drops > 0.99; })) {
+    std::fprintf(stderr, "bench_switch: the switch dropped all packets of a case, so that is no measurement\n");
+    return 1;
+  }
   auto all = nlohmann::json::array();
   for (const auto& each : rows)
     all.push_back(to_json(each));

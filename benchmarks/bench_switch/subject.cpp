@@ -38,6 +38,7 @@ subject::subject(const case_of& what, const classifier_ptr& rules, bool exact_ma
   way_out.kind = encapsulates ? port_kind::underlay : port_kind::attachment;
   way_out.addresses = {parse_interface_address("192.0.2.1/24").value()};
   way_out.via_v4 = parse_ip("192.0.2.254").value();
+  way_out.mtu = 1600; // with room for the outer headers of the longest frame
   order(add_port{way_out});
   order(set_classifier{rules});
   eid_route to{0, parse_prefix("10.128.0.0/9").value(), out_port, {}};
