@@ -40,6 +40,7 @@ public:
     while (full() && !is_closed())
       std::this_thread::sleep_for(step);
   }
+  /// The other way round: where the engine waits for the log.
   [[nodiscard]] engine_rest& rest() noexcept { return rest_; }
 
 private:

@@ -18,10 +18,10 @@ public:
   using seconds = std::chrono::duration<double>;
   /// For a full group, however little comes meanwhile.
   static constexpr seconds longest{15};
-  /// Of a wait. A write takes about as long, and so meets one piece of the work at most. With 0.3 ms all took 5 %
+  /// Of a usual wait. A write takes about as long, and so meets one piece of the work at most. With 0.3 ms all took 5 %
   /// longer.
   static constexpr std::chrono::milliseconds rest{2};
-  /// Between these it ends with a sync of the log (engine_rest.hpp).
+  /// Between these a wait ends with a sync of the log (engine_rest.hpp).
   static constexpr std::chrono::microseconds least_rest{800}, longest_rest{3000};
 
   /// Of work that is done at once.
