@@ -120,6 +120,8 @@ struct node_config {
   std::uint32_t lcores = 1;
   /// Where its threads run, and the programs that it starts; empty: wherever it was started.
   cpu_set cpus;
+  /// Its workers, log and lcores come before all ordinary threads of the machine (base/realtime_threads.hpp).
+  bool realtime = false;
   /// What its VNF instances may take; 0 is not bounded. On edges.
   model::vnf_resources resources;
   /// Where its Map-Server listens; empty: at all addresses of its machine.

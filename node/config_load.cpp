@@ -139,7 +139,7 @@ private:
 
   void node(const value& v, node_config& out) {
     if (!keys(v, "a node",
-              {"name", "roles", "control", "failure_domain", "underlay", "attachments", "lcores", "cpu_set",
+              {"name", "roles", "control", "failure_domain", "underlay", "attachments", "lcores", "cpu_set", "realtime",
                "resources", "lisp", "api"},
               {"name", "roles", "control"}))
       return;
@@ -180,6 +180,7 @@ private:
          [&](auto& e) { list(e, "attachments", out.attachments, [&](auto& a, auto& to) { attachment(a, to); }); });
     with(v, "lcores", [&](auto& e) { number(e, "lcores", 1, greatest_lcores, out.lcores); });
     with(v, "cpu_set", [&](auto& e) { processors(e, out.cpus); });
+    with(v, "realtime", [&](auto& e) { boolean(e, "realtime", out.realtime); });
     with(v, "resources", [&](auto& e) { read_resources(tree_, report_, e, out.resources); });
     with(v, "lisp", [&](auto& e) {
       if (keys(e, "a node's Map-Server", {"listen"}, {"listen"}))

@@ -67,6 +67,13 @@ TEST_CASE("a node may say which processors it runs on") {
   CHECK_THAT(store_errors_of(with_cpus("[0, 1]")), Catch::Contains("\"0-3,8\""));
 }
 
+TEST_CASE("a node has real-time priority only where it says so") {
+  const auto lab = load(with_store("{}", 1, "7400, realtime: true"));
+  CHECK(lab.nodes.back().realtime);
+  CHECK_FALSE(lab.nodes.front().realtime);
+  CHECK_THAT(store_errors_of(with_store("{}", 1, "7400, realtime: 50")), Catch::StartsWith("lab.yaml:11:"));
+}
+
 TEST_CASE("a local etcd has a member at each of the first three store nodes, or one") {
   using urls = std::vector<std::string>;
   const auto lab = load(with_store("{register: {etcd: local}}", 5));

@@ -3,6 +3,7 @@
 // default polls ("stealing"): it costs an idle node 40 % of a core and doubles the round trip between nodes.
 
 #include "runtime/run_queue.hpp"
+#include "runtime/system.hpp"
 
 #include <caf/policy/unprofiled.hpp>
 #include <caf/scheduler/coordinator.hpp>
@@ -57,6 +58,7 @@ public:
 /// across its classes took 1,500 instructions, 3 % of what a new flow costs an edge's actors.
 template <>
 inline void caf::scheduler::worker<glocal::runtime::work_sharing>::run() {
+  glocal::runtime::join_realtime_threads(system());
   for (;;) {
     auto* job = policy_.dequeue(this);
     switch (job->resume(this, max_throughput_)) {

@@ -12,7 +12,7 @@
 namespace glocal::runtime {
 
 system_config::system_config(const system_options& options)
-    : observatory_{std::make_unique<glocal::runtime::observatory>(options.node)} {
+    : observatory_{std::make_unique<glocal::runtime::observatory>(options.node)}, realtime_{options.realtime} {
   name_running_actors_by(&running_actor_name);
   if (options.deterministic)
     set("scheduler.policy", caf::atom("testing"));
@@ -28,6 +28,11 @@ system_config::system_config(const system_options& options)
   add_error_category(caf::atom("supervise"), [](std::uint8_t code, caf::atom_value, const caf::message&) {
     return std::string{to_string(static_cast<supervision_errc>(code))};
   });
+}
+
+void join_realtime_threads(const caf::actor_system& system) {
+  if (const auto& threads = dynamic_cast<const system_config&>(system.config()).realtime())
+    threads->add_this_thread();
 }
 
 std::unique_ptr<caf::error> wait_for_end(caf::actor_system& system, const caf::actor& actor,

@@ -4,6 +4,7 @@
 // Threading: constructed and stopped by one thread (main or a test).
 
 #include "base/cpu_set.hpp"
+#include "base/realtime_threads.hpp"
 #include "runtime/observatory.hpp"
 
 #include <caf/actor.hpp>
@@ -29,6 +30,8 @@ struct system_options {
   std::size_t max_throughput = 100;
   /// caf::scheduler::test_coordinator instead of threads: one message at a time, virtual time.
   bool deterministic = false;
+  /// Which the workers join, and detached actors that call join_realtime_threads(); null: all are ordinary.
+  std::shared_ptr<realtime_threads> realtime{};
 };
 
 /// The configuration every actor system here is made of; owns the observatory of its actors.
@@ -38,10 +41,15 @@ public:
   explicit system_config(const system_options& options);
 
   [[nodiscard]] glocal::runtime::observatory& observatory() const noexcept { return *observatory_; }
+  [[nodiscard]] const std::shared_ptr<realtime_threads>& realtime() const noexcept { return realtime_; }
 
 private:
   std::unique_ptr<glocal::runtime::observatory> observatory_;
+  std::shared_ptr<realtime_threads> realtime_;
 };
+
+/// The calling thread, until it ends. Nothing happens where the system has none.
+void join_realtime_threads(const caf::actor_system& system);
 
 /// Asks `actor` to shut down and waits for its end. False when it did not end in time; the actor system's destructor
 /// would then wait for ever, so main exits without it. Not from within an actor.

@@ -3,6 +3,7 @@
 #include "base/hash.hpp"
 #include "base/log.hpp"
 #include "base/thread.hpp"
+#include "runtime/system.hpp"
 #include "store/replica_codec.hpp"
 #include "store/slot_recovery.hpp"
 
@@ -52,8 +53,10 @@ log_actor::log_actor(caf::actor_config& config, store_storage storage, std::shar
       backlog_{std::move(backlog)}, gate_{std::move(gate)}, meter_{std::move(meter)} {}
 
 caf::behavior log_actor::make_behavior() {
-  if (getf(is_detached_flag))
+  if (getf(is_detached_flag)) {
     name_thread(name());
+    runtime::join_realtime_threads(system());
+  }
   return {
       [this](const messages::load_slots& wanted) { return load(wanted.slots); },
       [this](const messages::log_append& request) { append(request); },

@@ -30,7 +30,7 @@ struct arguments {
   double delay_ms = std::chrono::duration<double, std::milli>{edge_plan{}.packet_in_delay}.count();
   std::size_t flows = 2'000'000, window = 4096, slots = 64, reserve_mib = 1024;
   int classes = edge_plan{}.classes, instances = edge_plan{}.instances;
-  bool as_json = false, pinned = true;
+  bool as_json = false, pinned = true, realtime = true;
   std::string program;
 };
 
@@ -149,6 +149,9 @@ int main(int argc, char** argv) {
   app.add_flag("--pin,!--no-pin", given.pinned,
                "Deal the processors out to the edge and the three store nodes (cpu_set), as by default, or leave them "
                "to the kernel");
+  app.add_flag("--realtime,!--no-realtime", given.realtime,
+               "Give the edge and the three store nodes real-time priority (realtime), as by default where they are "
+               "pinned and it is allowed, or leave them ordinary");
   app.add_flag("--json", given.as_json, "Print JSON instead of text");
   CLI11_PARSE(app, argc, argv);
   glocal::start_logging("bench_flow_setup", "warn");
@@ -157,18 +160,31 @@ int main(int argc, char** argv) {
   const std::vector<row> rows{{"null", {.store = store_kind::null}},
                               {"durable", {.store = store_kind::durable}},
                               {"central", {.store = store_kind::durable, .central_rtt = rtt}}};
+  if (app.count("--realtime") == 0 && !given.pinned)
+    given.realtime = false;
+  if (given.realtime)
+    if (const auto tried = realtime_threads::start(); !tried) {
+      std::cerr << "bench_flow_setup: " << tried.error() << '\n';
+      if (app.count("--realtime") > 0)
+        return 4;
+      given.realtime = false;
+    }
+  if (!given.as_json)
+    std::printf("with store nodes: %s, %s priority\n", given.pinned ? "pinned" : "not pinned",
+                given.realtime ? "real-time" : "ordinary");
   json all = json::array();
   try {
     for (const auto& each : rows) {
       if (std::ranges::find(given.only, each.name) == given.only.end())
         continue;
       // The null store still needs one that has the catalogue.
-      const std::size_t nodes = each.plan.store == store_kind::null ? 1 : 3;
+      const bool is_null = each.plan.store == store_kind::null;
       test::store_processes cluster{{.program = given.program,
-                                     .nodes = nodes,
+                                     .nodes = is_null ? 1u : 3u,
                                      .slots = given.slots,
                                      .reserve_mib = given.reserve_mib,
-                                     .pinned = given.pinned && each.plan.store != store_kind::null}};
+                                     .pinned = given.pinned && !is_null,
+                                     .realtime = given.realtime && !is_null}};
       cluster.await_whole(60s);
       all.push_back(measure(cluster, each, given));
     }
@@ -179,6 +195,7 @@ int main(int argc, char** argv) {
   if (given.as_json)
     std::cout << json{{"window", given.window},
                       {"pinned", given.pinned},
+                      {"realtime", given.realtime},
                       {"packet_in_delay_ms", given.delay_ms},
                       {"rows", all}}
                      .dump(2)

@@ -125,10 +125,12 @@ runtime::child_spec child(const std::string& name, runtime::child_factory start)
 } // namespace
 
 loaded_edge::loaded_edge(test::store_processes& cluster, const edge_plan& plan)
-    : cluster_{cluster}, fast_path_{plan.flows, plan.packet_in_delay, [directory = cluster.transport().directory] {
+    : cluster_{cluster}, fast_path_{plan.flows, plan.packet_in_delay,
+                                    [directory = cluster.transport().directory] {
                                       if (const auto agent = directory->find(edge_names::switch_agent(edge_name)))
                                         caf::anon_send(agent, runtime::wake_atom_v);
-                                    }} {
+                                    },
+                                    cluster.realtime()} {
   publish_service(plan);
   start_actors(plan);
   await_decisions();

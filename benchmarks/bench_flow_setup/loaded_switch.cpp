@@ -120,8 +120,10 @@ public:
   loop(const switch_config& config, lcore_channel& border)
       : border_{border}, sink_{config.flows}, edge_{config, border, now_ns()}, first_packet_{shortest_frame()} {}
 
-  void run() noexcept {
+  void run(realtime_threads* realtime) noexcept {
     name_thread("switch");
+    if (realtime != nullptr)
+      realtime->add_this_thread();
     while (!stopping_.load(std::memory_order_acquire)) {
       const auto now = now_ns();
       bool is_idle = !edge_.execute_commands(now, sink_);
@@ -288,9 +290,11 @@ private:
 };
 
 loaded_switch::loaded_switch(std::size_t flows, std::chrono::nanoseconds packet_in_delay,
-                             std::function<void()> wake_agent)
+                             std::function<void()> wake_agent, const std::shared_ptr<realtime_threads>& realtime)
     : channel_{lcore_channel::sizes::for_holds(most_under_way), std::move(wake_agent), [this] { loop_->wake(); }},
-      loop_{std::make_unique<loop>(tables(flows, packet_in_delay), channel_)}, thread_{[this] { loop_->run(); }} {}
+      loop_{std::make_unique<loop>(tables(flows, packet_in_delay), channel_)}, thread_{[this, realtime] {
+        loop_->run(realtime.get());
+      }} {}
 
 loaded_switch::~loaded_switch() {
   loop_->stop();

@@ -6,6 +6,7 @@
 // from when the packet was due, not from when it came in, so that a switch that falls behind does not look better for
 // it. Threading: construct, run and destroy on one thread; the southbound border is the switch agent's.
 
+#include "base/realtime_threads.hpp"
 #include "dataplane/switch/lcore_channel.hpp"
 #include "dataplane/switch/switch_config.hpp"
 
@@ -46,8 +47,9 @@ public:
   static constexpr std::size_t paths = 65'536;
 
   /// @param flows in all runs together. @param packet_in_delay as of switch_config.
-  /// @param wake_agent as of lcore_channel.
-  loaded_switch(std::size_t flows, std::chrono::nanoseconds packet_in_delay, std::function<void()> wake_agent);
+  /// @param wake_agent as of lcore_channel. @param realtime as of lcore_config.
+  loaded_switch(std::size_t flows, std::chrono::nanoseconds packet_in_delay, std::function<void()> wake_agent,
+                const std::shared_ptr<realtime_threads>& realtime);
   ~loaded_switch();
   loaded_switch(const loaded_switch&) = delete;
   loaded_switch& operator=(const loaded_switch&) = delete;

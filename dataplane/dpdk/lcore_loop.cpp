@@ -48,6 +48,8 @@ lcore_loop::lcore_loop(const lcore_config& config, std::size_t here, lcore_chann
 
 void lcore_loop::run() noexcept {
   name_thread(config_.name);
+  if (config_.realtime)
+    config_.realtime->add_this_thread();
   // Registered threads have caches of the buffer pool; without a slot the pool is only slower.
   const bool is_registered = rte_thread_register() == 0;
   for (unsigned idle_rounds = 0; !stopping_.load(std::memory_order_acquire);) {

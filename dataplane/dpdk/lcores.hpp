@@ -14,6 +14,7 @@
 //
 // Threading: construct, destroy and the southbound half on the agent's thread (one at a time); statistics on any.
 
+#include "base/realtime_threads.hpp"
 #include "dataplane/dpdk/eal.hpp"
 #include "dataplane/switch/eid_file.hpp"
 #include "dataplane/switch/lcore_group.hpp"
@@ -42,6 +43,8 @@ struct lcore_config {
   /// Thread name, and part of DPDK's names.
   std::string name = "lcore0";
   polling poll = polling::adaptive;
+  /// Which the lcores join; null: they are ordinary threads.
+  std::shared_ptr<realtime_threads> realtime;
   /// Threads, 1 to max_lcores. Each has its share of the flows and of the new ones a port or tenant may begin.
   std::size_t lcores = 1;
   /// Of all lcores together where it says how much, but for holds and neighbours, which each has.

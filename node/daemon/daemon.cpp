@@ -215,6 +215,9 @@ expected<void, std::string> daemon::parts::start() {
   if (!placed)
     return unexpected{placed.error()};
   ring = std::move(*placed);
+  auto realtime = start_realtime_threads(self);
+  if (!realtime)
+    return unexpected{realtime.error()};
   if (is_edge()) {
     auto locked = lock_edge(options.run_dir, self.name);
     if (!locked)
@@ -229,7 +232,8 @@ expected<void, std::string> daemon::parts::start() {
       return taken;
   }
 
-  system_options = std::make_unique<runtime::system_config>(runtime::system_options{.node = self.name});
+  system_options =
+      std::make_unique<runtime::system_config>(runtime::system_options{.node = self.name, .realtime = *realtime});
   system = std::make_unique<caf::actor_system>(*system_options);
   if (config.speaks_to_etcd(self)) {
     store::etcd_settings way;
@@ -364,7 +368,8 @@ expected<void, std::string> daemon::parts::start_lcore() {
     devices.insert(port.device);
   dataplane::port::prepare(devices);
   const auto cards = cards_of(ports);
-  const auto wanted = lcore_config_of(config, self, options.run_dir);
+  auto wanted = lcore_config_of(config, self, options.run_dir);
+  wanted.realtime = system_options->realtime();
   const auto memory_mb = memory_besides_buffers_mb + wanted.buffers() * buffer_kb / 1024;
   auto eal = dataplane::eal::start(
       {.name = "glocal-" + self.name, .memory_mb = memory_mb, .huge_pages = !cards.empty(), .cards = cards});

@@ -83,10 +83,21 @@ expected<node_secrets, std::string> read_secrets(const cluster_config& config, c
   return out;
 }
 
+expected<std::shared_ptr<realtime_threads>, std::string> start_realtime_threads(const node_config& self) {
+  if (!self.realtime)
+    return std::shared_ptr<realtime_threads>{};
+  auto started = realtime_threads::start();
+  if (!started)
+    return unexpected{"node " + self.name + " has `realtime: true`, but " + started.error()};
+  return started;
+}
+
 expected<void, std::string> check_start(const cluster_config& config, const node_config& self,
                                         const daemon_options& options) {
   if (const auto secrets = read_secrets(config, self, options); !secrets)
     return unexpected{secrets.error()};
+  if (const auto threads = start_realtime_threads(self); !threads)
+    return unexpected{threads.error()};
   if (self.has(role::lisp))
     if (const auto sites = lisp_settings_of(config, self.name, 0); !sites)
       return unexpected{sites.error()};

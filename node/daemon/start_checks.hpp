@@ -2,6 +2,7 @@
 // What a node needs of its machine, as far as that can be seen while a former process of it still runs: an upgrade
 // that would end the node is not begun. Nothing here changes anything.
 
+#include "base/realtime_threads.hpp"
 #include "node/daemon/daemon.hpp"
 #include "node/daemon/http_api.hpp"
 #include "store/etcd/etcd_client.hpp"
@@ -20,7 +21,10 @@ struct node_secrets {
 [[nodiscard]] expected<node_secrets, std::string> read_secrets(const cluster_config& config, const node_config& self,
                                                                const daemon_options& options);
 
-/// Looks at its secrets, its addresses and its store's directory. Not at what the running process has taken: ports,
+/// Null where the node is to have none. @error for the operator.
+[[nodiscard]] expected<std::shared_ptr<realtime_threads>, std::string> start_realtime_threads(const node_config& self);
+
+/// Looks at its secrets, rights, addresses and its store's directory. Not at what the running process has taken: ports,
 /// cards, memory. @error for the operator: the first reason why it would not start.
 [[nodiscard]] expected<void, std::string> check_start(const cluster_config& config, const node_config& self,
                                                       const daemon_options& options);

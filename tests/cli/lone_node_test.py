@@ -1,4 +1,4 @@
-"""A store node that is run as its systemd unit says keeps its rows when its run directory goes, keeps to its processors, and
+"""A store node that is run as its systemd unit says keeps its rows when its run directory goes, keeps to its processors and priority, and
 begins no upgrade that would end it.
 Usage: lone_node_test.py GLOCALD"""
 
@@ -112,6 +112,32 @@ class LoneNode(unittest.TestCase):
             self.file.write_text(self.cluster)
             self.upgrade(node, until=["upgrading", "is up"])
             self.assertEqual(self.cpus_of(node), usable)
+
+    def realtime_threads_of(self, node):
+        """By the flag that they keep while they are too busy for their priority."""
+        self.ask("put", "-d", '{"table": "user", "key": "k", "value": "v"}')
+        found = set()
+        for thread in pathlib.Path(f"/proc/{node.pid}/task").iterdir():
+            with contextlib.suppress(ProcessLookupError, FileNotFoundError):
+                if os.sched_getscheduler(int(thread.name)) & os.SCHED_RESET_ON_FORK:
+                    found.add((thread / "comm").read_text().strip())
+        return found
+
+    @unittest.skipUnless(subprocess.run(["chrt", "2", "true"], capture_output=True).returncode == 0, "it takes `ulimit -r 2`")
+    def test_workers_and_log_are_realtime_until_an_upgrade_finds_that_gone(self):
+        self.file.write_text(self.cluster.replace("[store]", "[store], realtime: true"))
+        with self.running(self.command) as node:
+            self.assertEqual(self.realtime_threads_of(node), {"caf.multiplexer", "store/log"})  # CAF's name for its workers
+            self.file.write_text(self.cluster)
+            self.upgrade(node, until=["upgrading", "is up"])
+            self.assertEqual(self.realtime_threads_of(node), set())
+
+    def test_realtime_without_the_right_is_refused(self):
+        self.file.write_text(self.cluster.replace("[store]", "[store], realtime: true"))
+        for command in self.check, self.command:
+            refused = subprocess.run(["prlimit", "--rtprio=0", "unshare", "--map-root-user", *command], text=True, capture_output=True, timeout=60)
+            self.assertEqual(refused.returncode, 4, refused.stderr)
+            self.assertRegex(refused.stderr, "node s1 has `realtime: true`, but .* CAP_SYS_NICE")
 
     def test_a_node_goes_on_as_it_is_when_it_would_not_start_again(self):
         changes = [("slots: 4", "slots: 8", "that number can't change"),

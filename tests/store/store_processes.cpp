@@ -111,7 +111,7 @@ void store_processes::write_config(std::size_t reader) {
       file << address(i) << ':' << ports_[i].number();
     if (options_.pinned)
       file << "\", cpu_set: \"" << cpu_list(share_of(i + 1));
-    file << "\"}\n";
+    file << (options_.realtime ? "\", realtime: true}\n" : "\"}\n");
   }
   file << "  - name: " << client_name << "\n    roles: [edge, mano]\n    control: \"" << address(size()) << ':'
        << ports_[size()].number() << "\"\n    underlay: {router: r, rloc: 172.16.1.2/30, gateway: 172.16.1.1}\n"
@@ -132,7 +132,8 @@ void store_processes::start_client() {
     nodes.push_back({name(i)});
   ring_ = std::make_shared<const store::hash_ring>(
       *store::hash_ring::make(std::move(nodes), static_cast<store::slot_id>(options_.slots)));
-  system_options_ = std::make_unique<runtime::system_config>(runtime::system_options{.node = client_name});
+  system_options_ = std::make_unique<runtime::system_config>(runtime::system_options{
+      .node = client_name, .realtime = options_.realtime ? realtime_threads::start().value() : nullptr});
   system_ = std::make_unique<caf::actor_system>(*system_options_);
   runtime::tcp_transport_options tcp;
   tcp.self = {client_name, cluster_name, 1};

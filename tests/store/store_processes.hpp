@@ -50,6 +50,8 @@ struct store_processes_options {
   std::chrono::milliseconds sync_delay{0};
   /// The processors are dealt out to this thread, with those that it starts, and the nodes.
   bool pinned = false;
+  /// The nodes have `realtime: true`, and this process's actors the same. REQUIRES: it is allowed.
+  bool realtime = false;
 };
 
 class store_processes {
@@ -143,6 +145,9 @@ public:
   [[nodiscard]] caf::actor_system& system() noexcept { return *system_; }
   [[nodiscard]] const caf::actor& client() const noexcept { return client_; }
   [[nodiscard]] const runtime::transport& transport() const noexcept { return transport_; }
+  [[nodiscard]] const std::shared_ptr<realtime_threads>& realtime() const noexcept {
+    return system_options_->realtime();
+  }
   [[nodiscard]] const store::hash_ring& ring() const noexcept { return *ring_; }
   /// For the end of an error's text: the last line of each node's log.
   [[nodiscard]] std::string last_words() const;
