@@ -12,6 +12,12 @@ glocal_test(credentials_test SOURCES credentials_test.cpp LINKS glocal_credentia
 glocal_folder(glocal_catalogue catalogue LINKS glocal_config glocal_drivers glocal_actors_catalogue glocal_actors_edge_shared nlohmann_json::nlohmann_json)
 glocal_test(catalogue_test FOLDERS catalogue LINKS glocal_catalogue)
 
+# An edge's session with its OpenFlow switch.
+glocal_library(glocal_ovs_bridge SOURCES openflow/ovs_bridge.cpp LINKS glocal_config glocal_process)
+glocal_library(glocal_switch_link
+  SOURCES openflow/switch_connection.cpp openflow/switch_link.cpp
+  LINKS glocal_openflow glocal_ovs_bridge glocal_tcp glocal_tls)
+
 add_subdirectory(drivers)
 
 # An edge's routing daemons.
@@ -49,7 +55,7 @@ glocal_test(replay_test FOLDERS replay LINKS glocal_replay glocal_wire_testing)
 target_compile_definitions(replay_test PRIVATE GLOCAL_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 
 # Clusters on one machine.
-glocal_folder(glocal_launcher launcher LINKS glocal_api_socket glocal_config glocal_credentials glocal_drivers glocal_faults glocal_router glocal_tc_offload PkgConfig::HTTPLIB)
+glocal_folder(glocal_launcher launcher LINKS glocal_api_socket glocal_config glocal_credentials glocal_drivers glocal_faults glocal_openflow glocal_router glocal_tc_offload PkgConfig::HTTPLIB)
 glocal_test(launcher_test FOLDERS launcher LINKS glocal_launcher)
 
 # Backups of the store as directories.

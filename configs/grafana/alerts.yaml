@@ -16,6 +16,13 @@ groups:
         annotations:
           summary: "Port {{ $labels.port }} of {{ $labels.node }} has no link"
           description: "Check its cable and its switch port."
+      - alert: GlocalSwitchSessionDown
+        expr: glocal_edge_switch_connected == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.node }} has no session with its OpenFlow switch"
+          description: "See glocal status."
       - alert: GlocalFlowsRefused
         expr: sum by (node, service, reason) (rate(glocal_service_refused_total[5m])) > 0
         for: 5m

@@ -1,11 +1,13 @@
 #include "dataplane/dpdk/lcores.hpp"
 
 #include "base/bytes.hpp"
+#include "base/hash.hpp"
 #include "base/log.hpp"
 #include "base/os/processors.hpp"
 #include "dataplane/dpdk/lcore_loop.hpp"
 #include "dataplane/dpdk/mbuf_sink.hpp"
 #include "dataplane/dpdk/port.hpp"
+#include "dataplane/offload/openflow/entry_slots.hpp"
 #include "dataplane/offload/tc/tc_offload.hpp"
 #include "dataplane/switch/lcores/lcore_share.hpp"
 
@@ -34,6 +36,15 @@ std::uint64_t spread_seed(const std::string& flow_file) {
 std::uint16_t fitted_mtu(const port_config& config, port& device) {
   const auto tag_bytes = config.outer_vlan != 0 ? 2 * vlan_tag_bytes : 0;
   return std::min(config.mtu, static_cast<std::uint16_t>(device.mtu() - tag_bytes));
+}
+
+/// Locally administered, and the same after a restart. The ports of a switch can't share one: a function that bridges
+/// would see it on both its arms.
+mac_address mac_on_switch(const mac_address& of_link, port_id id) noexcept {
+  const auto mixed = hash_bytes(of_link.octets.data(), of_link.octets.size(), 0);
+  mac_address out{{0x02, 0, 0, 0, 0, static_cast<std::uint8_t>(id)}};
+  std::memcpy(&out.octets[1], &mixed, 4);
+  return out;
 }
 
 } // namespace
@@ -193,6 +204,10 @@ expected<std::unique_ptr<lcores>, lcore_error> lcores::start(eal&, const lcore_c
   std::unique_ptr<lcores> made{new lcores};
   const auto count = std::clamp<std::size_t>(config.lcores, 1, max_lcores);
   made->offload_ = config.kernel_offload;
+  made->switch_ = config.openflow_switch;
+  made->switch_link_ = config.switch_link;
+  offload* const back_end =
+      made->switch_ != nullptr ? static_cast<offload*>(made->switch_.get()) : made->offload_.get();
   made->greatest_mtu_ = std::clamp(config.greatest_mtu, standard_buffer_mtu, max_port_mtu);
   made->buffers_ = buffer_pools::make(config.name, config.buffers(), config.cards);
   if (!made->buffers_)
@@ -213,7 +228,7 @@ expected<std::unique_ptr<lcores>, lcore_error> lcores::start(eal&, const lcore_c
   for (std::size_t i = 0; i < count; ++i) {
     auto own = config;
     own.tables = share_of(config.tables, i, spread);
-    own.tables.offloads_to = made->offload_.get();
+    own.tables.offloads_to = back_end;
     if (i > 0)
       own.name = config.name.substr(0, 12) + "-" + std::to_string(i);
     made->loops_.push_back(
@@ -226,8 +241,8 @@ expected<std::unique_ptr<lcores>, lcore_error> lcores::start(eal&, const lcore_c
       made->offload_.get());
   if (!file.empty())
     made->restore_eids(file + ".eids", config.ports_fingerprint);
-  if (made->offload_ != nullptr && !made->has_mappings()) // the former process's flows are not believed
-    made->offload_->end_inherited(0);
+  if (back_end != nullptr && !made->has_mappings()) // the former process's flows are not believed
+    back_end->end_inherited(0);
   for (const auto& each : made->loops_)
     made->threads_.emplace_back([raw = each.get()] { raw->run(); });
   return made;
@@ -259,8 +274,11 @@ expected<void, submit_error> lcores::submit(command&& order) {
   const auto* removed = std::get_if<remove_port>(&order);
   const auto gone = removed != nullptr ? removed->id : no_port;
   auto submitted = border_->submit(std::move(order));
-  if (submitted && gone != no_port)
+  if (submitted && gone != no_port) {
     ports_->close(gone);
+    if (switch_ != nullptr)
+      switch_->remove_port(gone);
+  }
   return submitted;
 }
 
@@ -290,6 +308,15 @@ void lcores::restore_eids(const std::string& path, std::uint64_t ports_fingerpri
     spdlog::warn("{} is of other ports, missing or damaged: flows go on once the store is read", path);
 }
 
+port_config lcores::as_carried(port_config port) const {
+  if (switch_ != nullptr && port.device.starts_with(switch_device)) {
+    port.device = switch_link_;
+    port.vlan = openflow::tag_of(port.id);
+    port.device_mtu = greatest_mtu_;
+  }
+  return port;
+}
+
 expected<void, submit_error> lcores::submit_port(command&& order) {
   auto& config = *std::get<add_port>(order).port;
   const auto& known = (*ports_)[config.id];
@@ -301,13 +328,15 @@ expected<void, submit_error> lcores::submit_port(command&& order) {
     return unexpected{submit_error::invalid};
   }
   const bool is_new = known.on == nullptr;
-  if (!is_new &&
-      (known.on->words != config.device || known.vlan != config.vlan || known.wanted.outer_vlan != config.outer_vlan)) {
+  if (!is_new && (known.wanted.device != config.device || known.wanted.vlan != config.vlan ||
+                  known.wanted.outer_vlan != config.outer_vlan)) {
     spdlog::error("port {}: has device \"{}\", VLAN {}; remove it before it gets \"{}\", VLAN {}", config.name,
-                  known.on->words, known.vlan, config.device, config.vlan);
+                  known.wanted.device, known.wanted.vlan, config.device, config.vlan);
     return unexpected{submit_error::no_device};
   }
-  const auto on = is_new ? ports_->device_for(config, *buffers_) : known.on;
+  const auto carried = as_carried(config);
+  const bool is_on_switch = carried.device != config.device;
+  const auto on = is_new ? ports_->device_for(carried, *buffers_) : known.on;
   if (!on) {
     if (std::exchange(refusals_[config.id], on.error().message) != on.error().message)
       spdlog::error("port {}: {}", config.name, on.error().message);
@@ -315,10 +344,10 @@ expected<void, submit_error> lcores::submit_port(command&& order) {
   }
   refusals_[config.id].clear();
   auto* device = (*on)->opened.get();
-  if (is_new && config.vlan != 0)
+  if (is_new && carried.vlan != 0)
     device->take_all_vlans();
   if (config.mac == mac_address{})
-    config.mac = device->mac();
+    config.mac = is_on_switch ? mac_on_switch(device->mac(), config.id) : device->mac();
   if (config.mac != device->mac() && !device->enable_promiscuous()) {
     spdlog::error("port {}: device \"{}\" takes no other MAC address than its own", config.name, config.device);
     return unexpected{submit_error::no_device};
@@ -329,7 +358,10 @@ expected<void, submit_error> lcores::submit_port(command&& order) {
   if (!submitted)
     return submitted;
   if (is_new)
-    ports_->put(config, *on);
+    ports_->put(carried, *on);
+  if (is_on_switch)
+    switch_->add_port(
+        config.id, {config.device.substr(switch_device.size()), config.vlan, mtu, config.kind == port_kind::underlay});
   ports_->describe(std::move(config), mtu);
   return submitted;
 }
@@ -338,7 +370,9 @@ void lcores::follow_devices() {
   for (port_id id = 0; id < max_ports; ++id) {
     const auto& known = (*ports_)[id];
     const auto* card = known.on != nullptr ? known.on->opened->card() : nullptr;
-    links_[id] = card != nullptr ? std::optional{card->has_link()} : std::nullopt;
+    links_[id] = card != nullptr      ? std::optional{card->has_link()}
+                 : switch_ != nullptr ? switch_->has_link(id)
+                                      : std::nullopt;
     if (known.on != nullptr && !known.is_closing && known.mtu != fitted_mtu(known.wanted, *known.on->opened))
       (void)submit_port(add_port{known.wanted}); // when it is busy, the next time
   }

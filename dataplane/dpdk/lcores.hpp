@@ -36,6 +36,9 @@ namespace glocal::dataplane {
 
 class lcore_loop;
 class tc_offload;
+namespace openflow {
+class entry_slots;
+}
 
 enum class polling : std::uint8_t { adaptive, busy };
 
@@ -53,6 +56,10 @@ struct lcore_config {
   switch_config tables;
   /// Takes over established flows between ports on `af_packet` devices; null: nothing does.
   std::shared_ptr<tc_offload> kernel_offload;
+  /// Of an OpenFlow switch; null: there is none. Ports whose device is `switch:NAME` are that switch's, and their
+  /// frames come and go by the device `switch_link`, each port's with a VLAN tag of its own. Not with `kernel_offload`.
+  std::shared_ptr<openflow::entry_slots> openflow_switch;
+  std::string switch_link;
   /// Of the edge's own ports. Routes that a former process kept are believed only where it is the same.
   std::uint64_t ports_fingerprint = 0;
   /// Of each lcore, besides those of `tables.held_packets`: for what waits for anything else, and a burst per port on
@@ -104,7 +111,8 @@ public:
   [[nodiscard]] bool has_mappings() const override { return eids_.routes != nullptr; }
   /// As of lcore_group.
   [[nodiscard]] const counters& statistics() const override;
-  /// Whether a port on a card had its link at the last follow_devices(); nothing for other ports. Any thread.
+  /// Whether a port on a card or a switch had its link at the last follow_devices(); nothing for other ports. Any
+  /// thread.
   [[nodiscard]] std::optional<bool> has_link(port_id port) const noexcept { return links_[port].load(); }
   [[nodiscard]] std::size_t size() const noexcept { return loops_.size(); }
   [[nodiscard]] const lcore_activity& activity(std::size_t lcore = 0) const;
@@ -116,10 +124,14 @@ private:
 
   lcores();
   [[nodiscard]] expected<void, submit_error> submit_port(command&& order);
+  /// The port with the device and VLAN that its frames have on this machine.
+  [[nodiscard]] port_config as_carried(port_config port) const;
   [[nodiscard]] expected<void, submit_error> submit_eids(command&& order);
   void restore_eids(const std::string& path, std::uint64_t ports_fingerprint);
 
   std::shared_ptr<tc_offload> offload_;
+  std::shared_ptr<openflow::entry_slots> switch_;
+  std::string switch_link_;
   std::optional<buffer_pools> buffers_;
   std::uint16_t greatest_mtu_ = 0;
   std::unique_ptr<rss_stage> stage_;

@@ -16,3 +16,7 @@ add_custom_target(glocal_tc_program DEPENDS ${bytes})
 glocal_folder(glocal_tc_offload tc LINKS glocal_base PkgConfig::LIBBPF)
 target_include_directories(glocal_tc_offload PRIVATE ${CMAKE_BINARY_DIR})
 add_dependencies(glocal_tc_offload glocal_tc_program)
+
+glocal_folder(glocal_openflow openflow LINKS glocal_base glocal_overlay)
+glocal_test(openflow_test THREADS "[threads]" FOLDERS openflow LINKS glocal_openflow)
+glocal_fuzzer(openflow_fuzz SOURCES openflow/openflow_fuzz.cpp LINKS glocal_openflow)

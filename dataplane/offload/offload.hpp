@@ -6,8 +6,8 @@
 // with a right header checksum and a TTL above 1, that fit the action's MTU, have no SYN, FIN or RST, and whose outer
 // ECN field, if any, is the inner one's. It hands every other packet to the lcore, so losing it costs only speed.
 //
-// Invariants: when a call that removes or revokes returns, no later packet follows those entries. No entry outlives the
-// last renew().
+// Invariants: when a call that stops or revokes returns, no later packet follows those entries; a switch at the other
+// end of a session takes a round trip more. No entry outlives the last renew().
 // Threading: all lcores of an edge call it at once, each about its own entries. No call blocks or allocates.
 
 #include "base/net.hpp"
@@ -34,6 +34,8 @@ struct offload_match {
   std::optional<offload_outer_headers> outer;
   /// Of the inner packet.
   five_tuple tuple;
+
+  bool operator==(const offload_match&) const = default;
 };
 
 struct offload_action {
@@ -44,6 +46,11 @@ struct offload_action {
   bool decrements_ttl = false;
   /// Put before the packet, with its lengths, traffic class and TTL, and a new checksum.
   std::optional<offload_outer_headers> outer;
+  /// Of a step towards a function, a number for its direction and position. The entries of a path that have the same
+  /// number, and whose packets come the same way, differ in nothing but the outer UDP source port.
+  std::optional<std::uint16_t> hop{};
+
+  bool operator==(const offload_action&) const = default;
 };
 
 struct offload_entry {
@@ -52,6 +59,8 @@ struct offload_entry {
   offload_action action;
   /// The id of the flow's path; nothing for traffic of no service.
   std::optional<std::uint32_t> path;
+
+  bool operator==(const offload_entry&) const = default;
 };
 
 /// As they would be on a wire: a frame that is yet to be segmented counts as its segments.
@@ -73,13 +82,21 @@ public:
   /// Adds the entry, or changes the one with its match, which keeps its handle and counts. Nothing when there is no
   /// room. REQUIRES: it serves both ports.
   [[nodiscard]] virtual std::optional<handle> put(const offload_entry& entry) noexcept = 0;
-  virtual void remove(handle entry) noexcept = 0;
+  /// It forwards no more, unless it is put() again. @return whether read() has all its packets; if not, ask again.
+  [[nodiscard]] virtual bool stop(handle entry) noexcept = 0;
+  /// Frees the handle. REQUIRES: stop() has returned true.
+  virtual void release(handle entry) noexcept = 0;
   /// Since it was added.
   [[nodiscard]] virtual offload_counts read(handle entry) const noexcept = 0;
 
   /// Stops all entries of a path, also inherited ones, until each is put() again. It may stop others. Cost: one write.
   virtual void revoke(std::optional<std::uint32_t> path) noexcept = 0;
-  /// The same for all entries but inherited ones.
+  /// Whether revoke() alone has stopped the entry, and redirect() would start it again. An offload says so if to add an
+  /// entry costs it much more than to change an action.
+  [[nodiscard]] virtual bool awaits_action(handle /*entry*/) const noexcept { return false; }
+  /// As put() with the entry's match and path. REQUIRES: awaits_action(), and it serves the action's port.
+  [[nodiscard]] virtual bool redirect(handle /*entry*/, const offload_action& /*action*/) noexcept { return false; }
+  /// As revoke(), for all entries but inherited ones.
   virtual void revoke_all() noexcept = 0;
   /// Entries hold until then, CLOCK_MONOTONIC, whatever becomes of this process.
   virtual void renew(std::uint64_t until_ns) noexcept = 0;

@@ -87,7 +87,7 @@ tunnel make_tunnel(const encapsulation& format, const ip_address& local, const i
   out.remote = remote;
   out.out_port = out_port;
   out.mtu = mtu;
-  out.has_udp_checksum = !local.is_v4() && &format == &lisp_gpe_nsh();
+  out.has_udp_checksum = !local.is_v4() && &format != &lisp();
   auto* at = out.outer.data();
   write_ethernet(at, next_hop, own_mac, local.is_v4() ? ethertype::ipv4 : ethertype::ipv6);
   at += ethernet_header_bytes;
@@ -98,7 +98,7 @@ tunnel make_tunnel(const encapsulation& format, const ip_address& local, const i
       ip[varying] = {};
     out.outer_sum = static_cast<std::uint16_t>(~internet_checksum({ip, ipv4_header_bytes}));
   }
-  write_udp(at, 0, lisp_data_port, 0, 0);
+  write_udp(at, 0, format.port(), 0, 0);
   at += udp_header_bytes;
   out.outer_bytes = static_cast<std::uint8_t>(at - out.outer.data());
   return out;
@@ -177,7 +177,7 @@ drop_verdict encapsulate(packet& frame, const tunnel& through, const overlay_hea
 
 bool is_overlay(const parsed_packet& outer) noexcept {
   return outer.is_ip() && !outer.is_icmp_error && outer.tuple.protocol == ip_protocol::udp &&
-         outer.tuple.destination_port == lisp_data_port;
+         is_overlay_port(outer.tuple.destination_port);
 }
 
 expected<encapsulation::contents, drop_reason> read_overlay_header(const std::byte* ip, packet_kind outer,
@@ -185,6 +185,8 @@ expected<encapsulation::contents, drop_reason> read_overlay_header(const std::by
   const auto payload = datagram.subspan(udp_header_bytes);
   if (payload.empty())
     return unexpected{drop_reason::bad_lisp_header};
+  if ((load_u8(payload.data()) & lisp_flag::gpe) == 0 && load_be16(datagram.data() + 2) == vxlan_gpe_port)
+    return unexpected{drop_reason::bad_gpe_protocol}; // without the P bit it would carry Ethernet
   if ((load_u8(payload.data()) & lisp_flag::gpe) == 0)
     return lisp().read(payload);
   // Of plain LISP and over IPv4 it need not be verified, and 0 has to be accepted (RFC 9300 section 5.3).

@@ -3,8 +3,9 @@
 //
 //   Ethernet | outer IPv4 or IPv6 | UDP 4341 | LISP header, with LISP-GPE an NSH behind it | inner IP packet
 //
-// Two formats behind one interface: plain LISP for peers that are not ours (RFC 9300) and LISP-GPE with NSH between our
-// edges (RFC 9305, RFC 8300). They share the UDP port; the P bit of the LISP header tells them apart.
+// Three formats behind one interface: plain LISP for peers that are not ours (RFC 9300), LISP-GPE with NSH between our
+// edges (RFC 9305, RFC 8300), and VXLAN-GPE with NSH to an edge that has an OpenFlow switch. The first two share the
+// UDP port; the P bit of the LISP header tells them apart.
 // Inner packets are L3: encapsulation replaces the Ethernet header, decapsulation leaves room for one (addresses zero,
 // ethertype set), so that one parser and one output path serve both sides.
 //
@@ -21,6 +22,12 @@ namespace glocal::dataplane {
 
 /// UDP destination port of LISP data, also of LISP-GPE (RFC 9305 section 3).
 inline constexpr std::uint16_t lisp_data_port = 4341;
+/// draft-ietf-nvo3-vxlan-gpe-13 section 3.1.
+inline constexpr std::uint16_t vxlan_gpe_port = 4790;
+
+[[nodiscard]] constexpr bool is_overlay_port(std::uint16_t port) noexcept {
+  return port == lisp_data_port || port == vxlan_gpe_port;
+}
 
 /// RFC 8300 section 2.2: the initial TTL of the service plane.
 inline constexpr std::uint8_t nsh_initial_ttl = 63;
@@ -58,6 +65,8 @@ public:
   };
   static constexpr std::size_t max_header_bytes = 32;
 
+  /// The UDP destination port.
+  [[nodiscard]] virtual std::uint16_t port() const noexcept { return lisp_data_port; }
   /// Bytes write() will write, at most max_header_bytes; 0 when this format can't carry `header`.
   [[nodiscard]] virtual std::size_t header_bytes(const overlay_header& header) const noexcept = 0;
   virtual void write(std::byte* at, const overlay_header& header, packet_kind inner) const noexcept = 0;
@@ -73,6 +82,8 @@ protected:
 /// RFC 9305: with NSH of MD type 1 when the header has one, else with the inner packet at once. The metadata of MD type
 /// 2 is skipped.
 [[nodiscard]] const encapsulation& lisp_gpe_nsh() noexcept;
+/// The same bytes at another port, with the tenant as the VNI. The I flag is always set.
+[[nodiscard]] const encapsulation& vxlan_gpe_nsh() noexcept;
 
 /// The secret in a UDP payload that is laid out as between our edges, else 0. Nothing else of it is checked.
 [[nodiscard]] std::uint64_t secret_in(byte_view payload) noexcept;
@@ -137,7 +148,7 @@ struct inner_packet {
   return encapsulate(frame, through, header, inner_packet::of(inner));
 }
 
-/// True when `outer` is addressed to the overlay: UDP to lisp_data_port. Whether the port is an underlay port, the
+/// True when `outer` is addressed to the overlay: UDP to one of its ports. Whether the port is an underlay port, the
 /// source an RLOC we know, and secret_in() right is for the caller to check first.
 [[nodiscard]] bool is_overlay(const parsed_packet& outer) noexcept;
 

@@ -149,6 +149,8 @@ TEST_CASE("the bytes on the wire are those of the RFCs") {
        "04000004 00000000 0fc60101 123456ff fedcba98 76543210 00000123 456789ab"},
       {"RFC 8300, IPv6", lisp_gpe_nsh(), on_path(2, 1, 0xabcdef), inner_v6(),
        "0c000004 abcdef00 0fc60102 00000201 00000000 00000000 00000000 00000000"},
+      {"VXLAN-GPE, the I bit also with VNI 0", vxlan_gpe_nsh(), on_path(0x123456, 254), inner_v4(),
+       "0c000004 00000000 0fc60101 123456fe 00000000 00000000 00000000 00000000"},
   };
   for (const auto& row : rows) {
     INFO(row.description);
@@ -159,6 +161,7 @@ TEST_CASE("the bytes on the wire are those of the RFCs") {
     CHECK(to_hex(byte_view{frame}.subspan(outer.payload_offset)) ==
           to_hex(concatenated(row.after_udp, l3_of(row.inner))));
     CHECK(load_be16(frame.data() + outer.payload_offset - 2) == 0); // UDP checksum
+    CHECK(outer.tuple.destination_port == (&row.format == &vxlan_gpe_nsh() ? 4790 : 4341));
   }
 }
 
@@ -448,8 +451,9 @@ TEST_CASE("a tunnel follows a next hop that moved") {
   CHECK(destination_mac(buffer.view.data) == host_mac);
 }
 
-TEST_CASE("only UDP to the LISP data port is overlay") {
+TEST_CASE("only UDP to the ports of LISP data and VXLAN-GPE is overlay") {
   CHECK(is_overlay(parsed(packet_builder{}.udp(5, 4341).build())));
+  CHECK(is_overlay(parsed(packet_builder{}.udp(5, 4790).build())));
   CHECK_FALSE(is_overlay(parsed(packet_builder{}.udp(4341, 5).build())));
   CHECK_FALSE(is_overlay(parsed(packet_builder{}.tcp(5, 4341).build())));
 }

@@ -8,6 +8,8 @@
 //    |                                                               |
 //    |                        trace id, or 0                         |
 //    |                                                               |
+//
+// VXLAN-GPE (draft-ietf-nvo3-vxlan-gpe-13 section 3.1) has its I and P bits, next protocol and VNI at the same places.
 
 #include "dataplane/overlay/lisp_header.hpp"
 
@@ -80,15 +82,19 @@ drop_verdict read_nsh(byte_view data, encapsulation::contents& out) noexcept {
 }
 
 // NOLINTNEXTLINE(cppcoreguidelines-virtual-class-destructor): final, and the base can't be deleted.
-class lisp_gpe_nsh_format final : public encapsulation {
+class gpe_nsh_format final : public encapsulation {
 public:
+  /// @param flags those that every packet has.
+  constexpr gpe_nsh_format(std::uint16_t port, std::uint8_t flags) noexcept : port_{port}, flags_{flags} {}
+
+  [[nodiscard]] std::uint16_t port() const noexcept override { return port_; }
   [[nodiscard]] std::size_t header_bytes(const overlay_header& header) const noexcept override {
     return lisp_header_bytes + (header.has_nsh ? md_type_1_bytes : 0);
   }
 
   void write(std::byte* at, const overlay_header& header, packet_kind inner) const noexcept override {
     const auto plain = inner == packet_kind::ipv4 ? gpe_protocol::ipv4 : gpe_protocol::ipv6;
-    write_lisp_header(at, lisp_flag::gpe, header.instance_id, header.has_nsh ? gpe_protocol::nsh : plain);
+    write_lisp_header(at, flags_, header.instance_id, header.has_nsh ? gpe_protocol::nsh : plain);
     if (header.has_nsh)
       write_nsh(at + lisp_header_bytes, header, inner);
   }
@@ -108,14 +114,23 @@ public:
     default: return unexpected{drop_reason::bad_gpe_protocol};
     }
   }
+
+private:
+  std::uint16_t port_;
+  std::uint8_t flags_;
 };
 
-constexpr lisp_gpe_nsh_format gpe_nsh_format;
+constexpr gpe_nsh_format in_lisp{lisp_data_port, lisp_flag::gpe};
+constexpr gpe_nsh_format in_vxlan{vxlan_gpe_port, lisp_flag::gpe | lisp_flag::instance_id};
 
 } // namespace
 
 const encapsulation& lisp_gpe_nsh() noexcept {
-  return gpe_nsh_format;
+  return in_lisp;
+}
+
+const encapsulation& vxlan_gpe_nsh() noexcept {
+  return in_vxlan;
 }
 
 std::uint64_t secret_in(byte_view payload) noexcept {

@@ -10,7 +10,7 @@ namespace glocal::dataplane {
 std::optional<underlay_error> read_underlay_error(byte_view frame, const parsed_packet& parsed) noexcept {
   // Its tuple is that of the quoted packet, reversed.
   if (!parsed.is_icmp_error || parsed.is_fragment || parsed.tuple.protocol != ip_protocol::udp ||
-      parsed.tuple.source_port != lisp_data_port)
+      !is_overlay_port(parsed.tuple.source_port))
     return std::nullopt;
   const auto *ip = frame.data() + parsed.l3_offset, *message = frame.data() + parsed.l4_offset;
   const bool is_v4 = parsed.kind == packet_kind::ipv4;

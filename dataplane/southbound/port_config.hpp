@@ -13,6 +13,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace glocal::dataplane {
@@ -34,6 +35,9 @@ inline constexpr std::size_t max_devices = 32;
 inline constexpr port_id no_port = 0xffff;
 
 enum class port_kind : std::uint8_t { attachment, vnf_in, vnf_out, underlay, control };
+
+/// Begins the `device` of a port of the edge's OpenFlow switch; the switch's name for the port follows.
+inline constexpr std::string_view switch_device = "switch:";
 
 class eid_table;
 

@@ -84,6 +84,8 @@ json read_json(const packet_trace_sources& sources, const json& body) {
             {{"monotonic_ns", now_ns(std::chrono::steady_clock{})},
              {"unix_ns", now_ns(std::chrono::system_clock{})},
              {"boot", boot_id()}}}};
+  if (sources.pause_switch)
+    out["switch"] = true;
   if (sources.counters != nullptr) {
     out["records_lost"] = sources.counters->trace_records_lost.value();
     out["ids_refused"] = sources.counters->trace_ids_refused.value();
@@ -144,6 +146,12 @@ void add_packet_trace(api_handlers& to, caf::actor_system& system, packet_trace_
     const auto next = sources->book->end();
     const auto id = ask_agent<std::uint64_t>(system, *sources, parse_begin_trace(body));
     return json{{"node", sources->self.name}, {"edge", true}, {"session", id}, {"next", next}};
+  });
+  add("trace/pause-switch", [sources](const json& body) {
+    const std::chrono::seconds duration{bounded_number(body, "seconds", 600, 30)};
+    if (sources->pause_switch)
+      sources->pause_switch(duration);
+    return json{{"node", sources->self.name}, {"edge", true}};
   });
   add("trace/read", [sources](const json& body) { return read_json(*sources, body); });
   add("trace/stop", [sources](const json& body) {

@@ -29,6 +29,8 @@ struct packet_trace_sources {
   std::shared_ptr<actors::trace_book> book;
   /// Null on nodes that are no edge.
   const dataplane::counters* counters = nullptr;
+  /// Has an OpenFlow switch pass all packets to the lcores for so long; empty where there is none.
+  std::function<void(std::chrono::seconds)> pause_switch{};
 };
 
 /// REQUIRES: `system` and what `sources` refers to outlive the handlers.

@@ -70,6 +70,11 @@ std::string_view to_string(role what) noexcept {
   return "?";
 }
 
+bool openflow_config::uses_tls() const noexcept {
+  const auto& where = connect ? connect : listen;
+  return where && (tls == tls_mode::automatic ? !where->is_loopback() : tls == tls_mode::on);
+}
+
 bool node_config::has(role wanted) const noexcept {
   return std::find(roles.begin(), roles.end(), wanted) != roles.end();
 }
@@ -93,6 +98,8 @@ std::size_t node_config::cards() const {
     named.insert(port->interface);
   for (const auto& port : attachments)
     named.insert(port.interface);
+  if (openflow)
+    named.insert(openflow->interface);
   return static_cast<std::size_t>(std::ranges::count_if(named, [](auto each) { return each.starts_with("pci:"); }));
 }
 
@@ -216,6 +223,16 @@ std::string attachment_interface(const cluster_config& config, std::string_view 
       ++index;
     }
   return "attach" + std::to_string(index);
+}
+
+openflow_config private_switch_of(std::string_view node) {
+  const auto bridge = short_name(node, "-sw");
+  return {.is_private = true,
+          .bridge = bridge,
+          .database = "/run/openvswitch/" + bridge + ".db",
+          .interface = "switch0",
+          .port = "software0",
+          .tunnel = "gpe0"};
 }
 
 arm_interfaces vnf_arm_interfaces(std::string_view instance) {

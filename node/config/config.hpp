@@ -158,6 +158,29 @@ struct radius_config {
   std::uint8_t set_attribute = 11, label_attribute = 1;
 };
 
+/// The OpenFlow switch that has an edge's underlay ports, attachments and arms.
+struct openflow_config {
+  /// `glocal up` makes it, an Open vSwitch. The other members then say how.
+  bool is_private = false;
+  /// At most one; with neither, the session goes by the bridge's own socket.
+  std::optional<endpoint> connect{}, listen{};
+  tls_mode tls = tls_mode::automatic;
+  /// Of an Open vSwitch on the edge's machine, which gets the arms that the edge makes; empty: it is none.
+  std::string bridge{}, database = "/var/run/openvswitch/db.sock";
+  /// The two ends of the link to the software switch: this machine's device, and the switch's port.
+  std::string interface {
+  }, port{};
+  /// The switch's VXLAN-GPE port; empty: it has none.
+  std::string tunnel{};
+  /// The most that flows may have there; 0: as many as the switch takes.
+  std::uint32_t entries = 0;
+  /// The edge uses table 0, this one and the next.
+  std::uint8_t first_table = 1;
+
+  /// `auto` is on where the session leaves the machine.
+  [[nodiscard]] bool uses_tls() const noexcept;
+};
+
 struct node_config {
   std::string name;
   std::vector<role> roles;
@@ -184,6 +207,7 @@ struct node_config {
   std::optional<radius_config> radius{};
   /// What an edge's sets may take together; 0: the memory that its machine has free.
   std::uint32_t set_memory_mib = 0;
+  std::optional<openflow_config> openflow{};
 
   [[nodiscard]] bool has(role wanted) const noexcept;
   /// Whether it is plugged into devices of a real machine, so that `glocal up` can't make it.
@@ -227,7 +251,7 @@ struct flow_settings {
   dataplane::flow_projection key = dataplane::flow_projection::five_tuple;
   /// Whether traffic of no service has exact-match entries, too.
   bool has_entries_for_all = true;
-  /// Whether the kernel forwards established flows, where it and the privileges allow that.
+  /// Whether the kernel or an OpenFlow switch forwards established flows, where it can.
   bool offloads = true;
   /// Whether a full table gives up a flow that nobody decided for a new one.
   bool evicts = true;
@@ -447,6 +471,14 @@ inline constexpr std::string_view management_interface = "mgmt0";
 /// REQUIRES: `attachment` is one of `node`'s.
 [[nodiscard]] std::string attachment_interface(const cluster_config& config, std::string_view node,
                                                std::string_view attachment);
+
+/// The switch that `glocal up` makes for an edge.
+[[nodiscard]] openflow_config private_switch_of(std::string_view node);
+
+/// What the switch of an edge is certified as, in place of a node's name: no node's has a dot.
+[[nodiscard]] inline std::string switch_name_of(const std::string& node) {
+  return node + ".switch";
+}
 
 struct arm_interfaces {
   std::string in, out;

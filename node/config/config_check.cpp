@@ -5,6 +5,7 @@
 #include "node/config/config_catalogue.hpp"
 #include "node/config/config_lisp.hpp"
 #include "node/config/config_names.hpp"
+#include "node/config/config_openflow.hpp"
 #include "node/config/config_routing.hpp"
 #include "node/config/config_store.hpp"
 
@@ -41,6 +42,7 @@ public:
     check_store(config_, report_);
     check_lisp(config_, report_);
     check_routing(config_, report_);
+    check_openflow(config_, report_);
   }
 
 private:

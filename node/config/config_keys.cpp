@@ -141,7 +141,7 @@ syntax<flow_settings> flow_keys() {
                  {"exact_match", &self::has_entries_for_all, choice<bool>({{"all", true}, {"services", false}}),
                   "Which traffic gets exact-match entries."},
                  {"offload", &self::offloads, choice<bool>({{"auto", true}, {"off", false}}),
-                  "Whether the kernel forwards established flows, where it can."},
+                  "Whether the kernel, or an edge's OpenFlow switch, forwards established flows."},
                  {"idle_timeout", &self::idle_timeout, duration(1s, 24h),
                   "A flow without packets for so long is removed."},
                  {"established_timeout", &self::established_timeout, duration(1s, 120h),
@@ -583,11 +583,50 @@ syntax<radius_config> radius_keys() {
       });
 }
 
+syntax<std::optional<openflow_config>> openflow_keys() {
+  using self = openflow_config;
+  constexpr std::uint8_t last_table = 254; // OFPTT_MAX
+  const auto keys = optional_of(mapping<self>(
+      "openflow", "an OpenFlow switch",
+      {
+          {"connect", &self::connect, optional_of(endpoint_read_by(&yaml_reader::collector_endpoint)),
+           "Where the switch listens; the usual port is 6653."},
+          {"listen", &self::listen, optional_of(endpoint_read_by(&yaml_reader::listen_endpoint)),
+           "Instead of `connect`: where the edge waits for the switch."},
+          {"tls", &self::tls, tls(), "TLS for the session; `auto` is on unless its address is loopback."},
+          {"interface", &self::interface, device_or_card(), "The device of this machine that leads to the switch.",
+           required},
+          {"port", &self::port, device(), "The switch's port at the other end, by name or number.", required},
+          {"bridge", &self::bridge, device(),
+           "An Open vSwitch bridge on this machine. It gets the instances' arms, and needs no `connect` or `listen`."},
+          {"database", &self::database, file_path(), "The socket of that bridge's database."},
+          {"tunnel", &self::tunnel, device(), "The switch's VXLAN-GPE port.",
+           if_absent("the overlay goes by the software switch")},
+          {"entries", &self::entries, number(1, 1u << 18), "The most entries for flows.",
+           if_absent("what the switch takes")},
+          {"first_table", &self::first_table, number<std::uint8_t>(1, last_table - 1),
+           "The edge uses table 0, this table and the next."},
+      }));
+  return {either(one_word_of({"private"}), keys.description),
+          [read = keys.read](const yaml_field& in, std::optional<self>& out) {
+            if (in.is_word("private"))
+              out = self{.is_private = true};
+            else if (in.is_scalar())
+              in.error("unknown switch " + node::quoted(in.value.text),
+                       "write private, or {connect: ADDRESS:6653, interface: DEVICE, port: PORT}");
+            else
+              read(in, out);
+          }};
+}
+
 syntax<node_config> node_keys() {
   using self = node_config;
   const auto map_server = mapping<self>(
       "node_lisp", "a node's Map-Server",
       {{"listen", &self::lisp_listen, one_or_list_of(address()), "Local addresses for UDP port 4342.", required}});
+  const auto hardware = mapping<self>(
+      "switch", "an edge's switch",
+      {{"openflow", &self::openflow, openflow_keys(), "With `private`, `glocal up` makes an Open vSwitch.", required}});
   const auto api = mapping<api_config>(
       "api", "a node's API",
       {
@@ -614,6 +653,8 @@ syntax<node_config> node_keys() {
                   "Required on edges: the port into the underlay."},
                  {"attachments", &self::attachments, list_of(attachment_keys()),
                   "An edge's ports to hosts and networks."},
+                 {"switch", hardware, "The [OpenFlow switch](openflow.md) that has an edge's ports.",
+                  if_absent("they are devices of its machine")},
                  {"lcores", &self::lcores, number(1, greatest_lcores), "Threads of an edge's data plane."},
                  {"cpu_set", &self::cpus, cpu_list(), "The CPUs for its threads and VNF instances.",
                   if_absent("inherited")},
@@ -628,6 +669,8 @@ syntax<node_config> node_keys() {
                   "What an edge's [sets](subscribers.md) may take together.", if_absent("its free memory")},
              })
       .checked([](const yaml_field& in, self& out) {
+        if (out.openflow && out.openflow->is_private)
+          out.openflow = private_switch_of(out.name);
         if (const auto radius = in.find("radius");
             radius && !out.roles.empty() && !out.has(role::store) && !out.has(role::mano))
           radius->error("'radius' changes sets, which needs the role store or mano", "move it to such a node");

@@ -1,5 +1,5 @@
 # glocald's inside: the composition of a node.
-glocal_folder(glocal_daemon . CAF LINKS glocal_api)
+glocal_folder(glocal_daemon . CAF LINKS glocal_api glocal_switch_link)
 foreach(target glocal_daemon glocal_api glocal_telemetry)
   target_compile_definitions(${target} PRIVATE GLOCAL_VERSION="${PROJECT_VERSION}")
 endforeach()

@@ -198,7 +198,7 @@ expected<void, std::string> daemon::parts::open_roles() {
     if (auto opened = storage.emplace(context).open(); !opened)
       return opened;
   if (edge)
-    if (auto opened = edge->open(system_options->realtime()); !opened)
+    if (auto opened = edge->open(system_options->realtime(), certificate); !opened)
       return opened;
   if (self.has(role::lisp)) {
     if (auto opened = map_server.emplace(context).open(); !opened)

@@ -9,7 +9,6 @@
 #include "base/random.hpp"
 #include "dataplane/dpdk/pci_device.hpp"
 #include "dataplane/dpdk/port.hpp"
-#include "dataplane/offload/tc/tc_offload.hpp"
 #include "node/api/lisp_api.hpp"
 #include "node/api/router_api.hpp"
 #include "node/api/set_api.hpp"
@@ -46,6 +45,7 @@ dataplane::lcore_config lcore_config_of(const cluster_config& config, const node
   out.poll = config.poll == poll_mode::busy ? dataplane::polling::busy : dataplane::polling::adaptive;
   out.lcores = self.lcores;
   out.cards = cards_of(ports);
+  out.switch_link = ports.switch_link;
   out.greatest_mtu = config.underlay.mtu; // it is above that of attachments and arms
   out.tables = switch_tables_of(config);
   out.tables.awaits_rules = true;
@@ -102,6 +102,11 @@ std::set<device_vlan> links_to_filter(const node_config& self) {
     if (!port.interface.empty() && !port.interface.starts_with("pci:"))
       out.insert({port.interface, port.vlan});
   };
+  if (self.openflow) { // the other ports are the switch's, and their frames have tags that the kernel has no device for
+    if (!self.openflow->interface.starts_with("pci:"))
+      out.insert({self.openflow->interface});
+    return out;
+  }
   for (const auto* port : self.underlay_ports())
     add(*port);
   for (const auto& shared : links_leading_to(self.control.address, out))
@@ -149,45 +154,8 @@ expected<void, std::string> edge_role::take_over() {
   return taken;
 }
 
-/// @param devices all that the edge's ports have, in the data plane's words.
-void edge_role::open_offload(const std::set<std::string>& devices) {
-  // 64 MB of the kernel's memory. More flows than that are seldom busy at once.
-  constexpr std::size_t least_entries = 1024, most_entries = std::size_t{256} * 1024;
-  constexpr std::string_view of_kernel = "af_packet:";
-  const auto& flow = node_.config.flow;
-  dataplane::tc_offload::settings wanted{node_.config.name + "." + node_.self.name,
-                                         {},
-                                         std::clamp<std::size_t>(flow.capacity / 2, least_entries, most_entries)};
-  for (const auto& device : devices)
-    if (device.starts_with(of_kernel))
-      wanted.interfaces.insert(device.substr(of_kernel.size()));
-  if (!flow.offloads)
-    why_no_offload_ = "flow.offload is 'off'";
-  else if (wanted.interfaces.empty())
-    why_no_offload_ = "none of this edge's ports is on a device of the kernel";
-  else if (auto opened = dataplane::tc_offload::open(wanted))
-    offload_ = std::move(*opened);
-  else
-    why_no_offload_ = opened.error();
-  if (offload_ == nullptr) {
-    dataplane::tc_program::detach(wanted.owner, wanted.interfaces);
-    spdlog::info("the kernel offload is off: {}", why_no_offload_);
-    return;
-  }
-  drivers_->note_offload(offload_->abilities().whole_frames);
-  spdlog::info("the kernel offload is on: {}", to_string(offload_->abilities()));
-}
-
-offload_state edge_role::state_of_offload() const {
-  if (offload_ == nullptr)
-    return {false, false, why_no_offload_};
-  offload_state out{true, offload_->abilities().whole_frames, offload_->trouble()};
-  if (out.problem.empty() && !out.carries_whole_frames)
-    out.problem = to_string(offload_->abilities());
-  return out;
-}
-
-expected<void, std::string> edge_role::open(std::shared_ptr<realtime_threads> realtime) {
+expected<void, std::string> edge_role::open(std::shared_ptr<realtime_threads> realtime,
+                                            std::shared_ptr<const runtime::tls_context> certificate) {
   const auto& config = node_.config;
   const auto& self = node_.self;
   auto routers = edge_routers::open(config, self, node_.options.run_dir);
@@ -198,13 +166,18 @@ expected<void, std::string> edge_role::open(std::shared_ptr<realtime_threads> re
   auto devices = drivers_->surviving_devices();
   for (const auto& port : ports.ports)
     devices.insert(port.device);
+  if (self.openflow)
+    devices.insert(ports.switch_link);
   dataplane::port::prepare(devices);
   auto wanted = lcore_config_of(config, self, node_.options.run_dir);
   wanted.tables.secrets = actors::kept_secrets(secret_file_of(node_));
   wanted.realtime = std::move(realtime);
   wanted.cpus = lcore_cpus_;
-  open_offload(devices);
-  wanted.kernel_offload = offload_;
+  if (auto opened = offload_.open(node_, devices, std::move(certificate)); !opened)
+    return opened;
+  offload_.hand_to(wanted);
+  if (const auto whole_frames = offload_.carries_whole_frames())
+    drivers_->note_offload(*whole_frames);
   const auto& cards = wanted.cards;
   const auto huge_pages = cards.empty()
                               ? ""
@@ -258,10 +231,8 @@ void edge_role::close() {
     routers_->leave();
   lisp_port_.reset();
   lcores_.reset();
-  if (offload_ && stops_instances_) {
-    offload_->revoke_all();
-    offload_->end_inherited(0);
-  }
+  if (stops_instances_)
+    offload_.end_entries();
   if (drivers_ && stops_instances_)
     if (const auto stopped = drivers_->stop_all(); !stopped)
       spdlog::error("some VNF instances could not be stopped: {}", stopped.error());
@@ -361,7 +332,7 @@ void edge_role::add_status(status_sources& to) const {
   to.ports = named_ports(node_.config, node_.self);
   for (auto& port : to.ports)
     port.has_link = [&lcores = *lcores_, id = port.id] { return lcores.has_link(id); };
-  to.offload = [this] { return state_of_offload(); };
+  to.offload = [this] { return offload_.state(); };
   to.flow_capacity = node_.config.flow.capacity;
   to.paths = shared_->accounts;
   to.talkers = shared_->talkers;
@@ -385,6 +356,7 @@ void edge_role::add_api(api_handlers& to) const {
 
 void edge_role::add_trace(packet_trace_sources& to) const {
   to.book = shared_->traces;
+  to.pause_switch = offload_.pause();
   to.counters = &lcores_->statistics();
 }
 

@@ -10,6 +10,7 @@
 #include "base/os/descriptor.hpp"
 #include "dataplane/dpdk/lcores.hpp"
 #include "node/api/packet_trace.hpp"
+#include "node/daemon/edge_offload.hpp"
 #include "node/daemon/node_context.hpp"
 #include "node/drivers/kernel_links.hpp"
 #include "node/telemetry/status.hpp"
@@ -38,7 +39,9 @@ public:
   /// @error for the operator.
   [[nodiscard]] expected<void, std::string> take_over();
   /// Starts DPDK and the lcores. REQUIRES: take_over() succeeded. @error for the operator.
-  [[nodiscard]] expected<void, std::string> open(std::shared_ptr<realtime_threads> realtime);
+  /// @param certificate the node's, or null.
+  [[nodiscard]] expected<void, std::string> open(std::shared_ptr<realtime_threads> realtime,
+                                                 std::shared_ptr<const runtime::tls_context> certificate);
   /// Keeps the traffic of the edge's interfaces from the machine's kernel, from now on and also after close().
   /// REQUIRES: take_over() succeeded, and the machine has the node's control address. @error for the operator.
   [[nodiscard]] expected<void, std::string> protect_host();
@@ -63,8 +66,6 @@ public:
 
 private:
   void reserve_processors();
-  void open_offload(const std::set<std::string>& devices);
-  [[nodiscard]] offload_state state_of_offload() const;
   [[nodiscard]] store::lease_id lease() const;
   [[nodiscard]] caf::actor cached_client() const;
   [[nodiscard]] caf::actor start_xtr(caf::local_actor& parent);
@@ -80,9 +81,7 @@ private:
   std::shared_ptr<set_followers> sets_;
   bool stops_instances_ = true;
   std::optional<actors::edge_shared_state> shared_;
-  /// Null if it is off; the text says why.
-  std::shared_ptr<dataplane::tc_offload> offload_;
-  std::string why_no_offload_;
+  edge_offload offload_;
   std::unique_ptr<dataplane::lcores> lcores_;
   std::optional<lisp::split_port> lisp_port_;
 };

@@ -10,7 +10,8 @@ glocal_test(images_test SOURCES function_log_test.cpp image_store_test.cpp LINKS
 glocal_fuzzer(image_fuzz SOURCES image_fuzz.cpp LINKS glocal_drivers)
 pkg_check_modules(NFTABLES REQUIRED IMPORTED_TARGET GLOBAL libnftables)
 glocal_library(glocal_vnf_drivers
-  SOURCES host_filter.cpp kernel_links.cpp mirror_wire.cpp static_driver.cpp translation_sources.cpp vnf_drivers.cpp
-  LINKS glocal_drivers glocal_config glocal_actors_edge_shared PkgConfig::NFTABLES)
+  SOURCES host_filter.cpp kernel_links.cpp mirror_wire.cpp static_driver.cpp switch_arms.cpp
+          translation_sources.cpp vnf_drivers.cpp
+  LINKS glocal_drivers glocal_config glocal_actors_edge_shared glocal_ovs_bridge PkgConfig::NFTABLES)
 glocal_fuzzer(translation_sources_fuzz SOURCES translation_sources_fuzz.cpp LINKS glocal_vnf_drivers)
 glocal_test(netns_driver_test LABEL netns SOURCES host_filter_test.cpp netns_driver_test.cpp vnf_drivers_test.cpp LINKS glocal_vnf_drivers)

@@ -7,6 +7,11 @@ namespace glocal::node {
 expected<started_instance, driver_error> static_driver::start(const instance_spec& spec) {
   if (!spec.ports)
     return host_error("driver 'static' needs 'ports': the two interfaces that lead to the VNF");
+  if (spec.ports_are_on_switch) {
+    const std::lock_guard lock{mutex_};
+    ports_.insert_or_assign(spec.name, std::nullopt);
+    return arms_of(spec);
+  }
   for (const auto* port : {&spec.ports->in, &spec.ports->out})
     if (!has_carrier(port->interface))
       return host_error("interface " + port->interface + " of instance " + spec.name +
@@ -52,7 +57,8 @@ expected<void, driver_error> static_driver::stop_all(const std::set<std::string>
 bool static_driver::alive(std::string_view name) const {
   const std::lock_guard lock{mutex_};
   const auto found = ports_.find(name);
-  return found != ports_.end() && has_carrier(found->second.in.interface) && has_carrier(found->second.out.interface);
+  return found != ports_.end() &&
+         (!found->second || (has_carrier(found->second->in.interface) && has_carrier(found->second->out.interface)));
 }
 
 } // namespace glocal::node

@@ -30,7 +30,8 @@ public:
 private:
   const std::shared_ptr<host_filter> filter_;
   mutable std::mutex mutex_;
-  std::map<std::string, model::static_ports, std::less<>> ports_;
+  /// Nothing for those on a switch.
+  std::map<std::string, std::optional<model::static_ports>, std::less<>> ports_;
 };
 
 } // namespace glocal::node

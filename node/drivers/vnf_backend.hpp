@@ -71,6 +71,8 @@ struct instance_spec {
   std::chrono::milliseconds setup_timeout = model::default_startup_timeout;
   /// The existing interfaces that the static driver uses.
   std::optional<model::static_ports> ports;
+  /// They are an OpenFlow switch's, and not this machine's: only the health checks tell whether they work.
+  bool ports_are_on_switch = false;
   /// Makes a start fail soon.
   std::stop_token stop{};
   /// Where its output goes (function_log.hpp); empty: beside the driver's records.

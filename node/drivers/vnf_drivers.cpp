@@ -126,7 +126,8 @@ private:
 vnf_drivers::vnf_drivers(const cluster_config& config, const std::filesystem::path& records,
                          const std::shared_ptr<host_filter>& filter, const hosting_node& host)
     : mtu_{config.largest_attachment_mtu()}, has_ipv6_{mtu_ >= least_ipv6_mtu && has_ipv6_hosts(config)},
-      prefixes_{config.arms}, hosted_{records / "hosted"}, logs_{records / "logs"},
+      prefixes_{config.arms}, on_switch_{config.find_node(host.name)}, hosted_{records / "hosted"}, logs_{records /
+                                                                                                          "logs"},
       images_{std::make_shared<image_store>(host.images.empty() ? records / "images" : host.images,
                                             file_rules_of(config, host.directories))},
       backends_{make_backends(records, filter, sandboxes_of(config, host, records), images_)} {}
@@ -169,7 +170,10 @@ std::optional<actors::surviving_vnf> vnf_drivers::survivor_in(const std::filesys
     return std::nullopt;
   slots_[name] = {index, backend->second.get()};
   note_started(spec, backend->second->arms_of(spec));
-  return actors::surviving_vnf{instance, vnf_class, ports_of(backend->second->arms_of(spec), spec, vnf_class)};
+  auto arms = ports_of(backend->second->arms_of(spec), spec, vnf_class);
+  if (const auto plugged = on_switch_.plug(name, arms, spec.ports.has_value()); !plugged) // they may be there already
+    spdlog::warn("instance {}: {}", name, plugged.error());
+  return actors::surviving_vnf{instance, vnf_class, std::move(arms)};
 }
 
 std::vector<actors::surviving_vnf> vnf_drivers::take_survivors() {
@@ -246,18 +250,25 @@ expected<actors::started_vnf, std::string> vnf_drivers::start(const model::vnf_i
   std::filesystem::permissions(logs_, std::filesystem::perms::owner_all, seen_below);
   trim_log(spec.log);
   note_in_log(spec.log, "starting " + instance.name + " of class " + vnf_class.name);
+  on_switch_.unplug(instance.name); // the switch would keep its socket on a former device of that name
   const auto started = backend->second->start(spec);
   if (!started) {
     note_in_log(spec.log, "failed: " + started.error().message);
     release_slot(instance.name);
     return unexpected{started.error().message};
   }
-  if (spec.mode == model::vnf_mode::mirror)
-    if (const auto made = make_mirror_wire(spec.name, spec.index, spec.mtu, started->in.interface); !made) {
-      (void)backend->second->stop(instance.name);
-      release_slot(instance.name);
-      return unexpected{made.error()};
-    }
+  auto arms = ports_of(*started, spec, vnf_class);
+  auto wired = spec.mode == model::vnf_mode::mirror
+                   ? make_mirror_wire(spec.name, spec.index, spec.mtu, started->in.interface)
+                   : expected<void, std::string>{};
+  if (wired)
+    wired = on_switch_.plug(instance.name, arms, spec.ports.has_value());
+  if (!wired) {
+    remove_mirror_wire(instance.name);
+    (void)backend->second->stop(instance.name);
+    release_slot(instance.name);
+    return unexpected{wired.error()};
+  }
   note_started(spec, *started);
   std::filesystem::create_directories(hosted_, seen_below);
   std::ofstream file{record, std::ios::binary};
@@ -267,7 +278,7 @@ expected<actors::started_vnf, std::string> vnf_drivers::start(const model::vnf_i
   if (!file.flush())
     spdlog::warn("cannot write {}: instance {} will be created again, without its state, when glocald restarts",
                  record.string(), instance.name);
-  return ports_of(*started, spec, vnf_class);
+  return arms;
 }
 
 instance_spec vnf_drivers::spec_of(const model::vnf_instance& instance, const model::vnf_class& vnf_class,
@@ -293,6 +304,7 @@ instance_spec vnf_drivers::spec_of(const model::vnf_instance& instance, const mo
   spec.mode = vnf_class.mode;
   spec.translations = vnf_class.translations;
   spec.ports = vnf_class.ports;
+  spec.ports_are_on_switch = on_switch_.has_switch();
   spec.edge_offloads = edge_offloads_;
   spec.whole_frames = carries_whole_frames_ ? vnf_class.whole_frames : false;
   return spec;
@@ -330,6 +342,7 @@ expected<void, std::string> vnf_drivers::stop(const std::string& instance) {
   const turn mine{*this, instance};
   std::error_code absent;
   std::filesystem::remove(hosted_ / instance, absent);
+  on_switch_.unplug(instance);
   remove_mirror_wire(instance);
   // Every backend is asked: the instance may have been started again under another driver.
   for (const auto& [driver, backend] : backends_)
@@ -380,6 +393,7 @@ expected<void, std::string> vnf_drivers::stop_all(const std::set<std::string>& s
   std::error_code absent;
   for (const auto& record : std::filesystem::directory_iterator{hosted_, absent})
     if (!spared.contains(record.path().filename())) {
+      on_switch_.unplug(record.path().filename());
       remove_mirror_wire(record.path().filename());
       std::filesystem::remove(record, absent);
     }

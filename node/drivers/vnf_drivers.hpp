@@ -11,6 +11,7 @@
 
 #include "actors/edge/shared/vnf_driver.hpp"
 #include "node/config/config.hpp"
+#include "node/drivers/switch_arms.hpp"
 #include "node/drivers/vnf_backend.hpp"
 
 #include <condition_variable>
@@ -106,6 +107,7 @@ private:
   const std::uint16_t mtu_;
   const bool has_ipv6_;
   const arm_prefixes prefixes_;
+  const switch_arms on_switch_;
   const std::filesystem::path hosted_, logs_;
   const std::shared_ptr<image_store> images_;
   bool edge_offloads_ = false, carries_whole_frames_ = false;

@@ -115,8 +115,8 @@ public:
     for (; first < points.size(); ++first) {
       auto& point = points[first];
       point.quality = quality;
-      point.has_offload =
-          config_.flow.offloads && !point.interface.empty() && config_.find_node(point.place) != nullptr;
+      const auto* node = config_.find_node(point.place);
+      point.has_offload = config_.flow.offloads && !point.interface.empty() && node != nullptr && !node->openflow;
     }
   }
 

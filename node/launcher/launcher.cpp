@@ -12,6 +12,7 @@
 #include "node/launcher/lab_daemons.hpp"
 #include "node/launcher/local_etcd.hpp"
 #include "node/launcher/node_client.hpp"
+#include "node/launcher/private_switch.hpp"
 #include "node/launcher/topology.hpp"
 
 #include <nlohmann/json.hpp>
@@ -203,14 +204,19 @@ private:
 
   /// Whether the edges will have an offload, and it carries frames before they are segmented.
   [[nodiscard]] bool carries_whole_frames() const {
-    if (!config_.flow.offloads || place_->has_user_namespace())
+    const auto has_switch = [](const auto& node) { return node.openflow.has_value(); }; // it can't segment them
+    if (!config_.flow.offloads || place_->has_user_namespace() || std::ranges::any_of(config_.nodes, has_switch))
       return false;
     const auto abilities = dataplane::probe_tc();
     return abilities && abilities->whole_frames;
   }
 
   result make_topology() {
-    const auto steps = plan_topology(config_, carries_whole_frames());
+    auto steps = plan_topology(config_, carries_whole_frames());
+    const auto switches = plan_private_switches(config_, directory_);
+    if (!switches)
+      return error(launch_error::kind::host, switches.error());
+    steps.insert(steps.end(), switches->begin(), switches->end());
     for (const auto& step : steps) {
       if (auto stop = stop_early())
         return unexpected{*stop};
@@ -363,7 +369,8 @@ private:
       note_problems(mano->value("problems", nlohmann::json::object()));
       starting_ = mano->value("starting", nlohmann::json::array());
     }
-    return status.value("ready", nlohmann::json{}) == true;
+    const nlohmann::json::json_pointer has_session{"/edge/offload/switch/connected"};
+    return status.value("ready", nlohmann::json{}) == true && status.value(has_session, true);
   }
 
   /// An edge may be ready before a slow class is, and hears of the class's first instance a moment after the MANO.

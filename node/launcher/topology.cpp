@@ -41,6 +41,8 @@ public:
       for (const auto& attachment : node.attachments)
         if (attachment.host)
           make_attachment(node, attachment);
+      if (node.openflow && node.openflow->is_private)
+        make_switch_link(node.name, *node.openflow);
     }
     for (const auto& link : config_.links)
       make_shared_link(link);
@@ -166,6 +168,13 @@ private:
     make_blind(here);
     set_up_host(there, attachment.host->addresses);
     add_default_routes(there, attachment.host->addresses, attachment);
+  }
+
+  void make_switch_link(const std::string& edge, const openflow_config& of) {
+    const device here{edge, of.interface}, there{edge, of.port};
+    make_pair(here, there, config_.underlay.mtu);
+    make_blind(here);
+    make_blind(there);
   }
 
   void set_up_host(const device& host, const std::vector<interface_address>& addresses) {

@@ -69,7 +69,7 @@ void watch_locators(const edge_surroundings& here, actors::link_prober_settings&
 
 } // namespace
 
-dataplane::switch_config switch_tables_of(const cluster_config& config) noexcept {
+dataplane::switch_config switch_tables_of(const cluster_config& config) {
   dataplane::switch_config out;
   using eviction = dataplane::switch_config::eviction;
   out.projection = config.flow.key;
@@ -87,6 +87,10 @@ dataplane::switch_config switch_tables_of(const cluster_config& config) noexcept
   out.packet_in_delay = config.flow.packet_in_delay;
   out.packet_ins_per_port = config.flow.new_flows_per_port;
   out.packet_ins_per_tenant = config.flow.new_flows_per_tenant;
+  for (const auto& node : config.nodes)
+    for (const auto* port : node.underlay_ports())
+      if (node.openflow && port->rloc.address.is_v4())
+        out.vxlan_rlocs.push_back(port->rloc.address);
   return out;
 }
 

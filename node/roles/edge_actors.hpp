@@ -49,6 +49,6 @@ struct edge_surroundings {
 [[nodiscard]] std::vector<runtime::child_spec> edge_children(edge_surroundings in);
 
 /// Bounds and clocks of the edge's switch.
-[[nodiscard]] dataplane::switch_config switch_tables_of(const cluster_config& config) noexcept;
+[[nodiscard]] dataplane::switch_config switch_tables_of(const cluster_config& config);
 
 } // namespace glocal::node

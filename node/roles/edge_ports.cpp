@@ -94,13 +94,18 @@ std::set<std::string> alternatives_to(const cluster_config& config, const node_c
 
 edge_ports edge_ports_of(const cluster_config& config, const node_config& self) {
   edge_ports out;
+  if (self.openflow)
+    out.switch_link = device_of(self.openflow->interface);
+  const auto device_or_switch_port = [&](const std::string& interface) {
+    return self.openflow ? std::string{dataplane::switch_device} + interface : device_of(interface);
+  };
   for (const auto* way : self.underlay_ports()) {
     const auto count = out.underlays.size();
     port_config underlay;
     underlay.id = out.first_free++;
     underlay.name = count == 0 ? "underlay" : "underlay-" + std::to_string(count + 1);
     underlay.kind = port_kind::underlay;
-    underlay.device = device_of(underlay_interface(config, self.name, count));
+    underlay.device = device_or_switch_port(underlay_interface(config, self.name, count));
     underlay.vlan = way->vlan;
     underlay.addresses = {way->rloc};
     (way->gateway.is_v4() ? underlay.via_v4 : underlay.via_v6) = way->gateway;
@@ -114,7 +119,7 @@ edge_ports edge_ports_of(const cluster_config& config, const node_config& self) 
     port.id = out.first_free++;
     port.name = attachment.name;
     port.kind = port_kind::attachment;
-    port.device = device_of(attachment_interface(config, self.name, attachment.name));
+    port.device = device_or_switch_port(attachment_interface(config, self.name, attachment.name));
     port.vlan = attachment.vlan;
     port.outer_vlan = attachment.outer_vlan;
     port.addresses = attachment.gateways;
@@ -146,6 +151,8 @@ edge_ports edge_ports_of(const cluster_config& config, const node_config& self) 
 
 std::vector<std::string> cards_of(const edge_ports& ports) {
   std::vector<std::string> out;
+  if (ports.switch_link.starts_with(pci))
+    out.push_back(ports.switch_link.substr(pci.size()));
   for (const auto& port : ports.ports)
     if (port.device.starts_with(pci) && std::ranges::find(out, port.device.substr(pci.size())) == out.end())
       out.push_back(port.device.substr(pci.size()));

@@ -19,6 +19,8 @@ struct edge_ports {
   dataplane::port_id first_free = 0;
   /// Those of `ports` into the underlay, the preferred one first.
   std::vector<dataplane::port_id> underlays;
+  /// The device that leads to the edge's OpenFlow switch; empty: it has none.
+  std::string switch_link{};
 };
 
 /// REQUIRES: `self` is an edge of `config`.

@@ -123,9 +123,17 @@ void add_edge(exposition& out, const status_sources& node) {
       counted.exact_hits);
   one("glocal_edge_exact_match_misses_total", "counter", "Packets that matched no entry of the flow table.",
       counted.exact_misses);
-  one("glocal_edge_offloaded_packets_total", "counter", "Packets that the kernel offload forwarded.",
+  one("glocal_edge_offloaded_packets_total", "counter", "Packets that the kernel or the OpenFlow switch forwarded.",
       counted.offloaded_packets);
-  one("glocal_edge_offload_entries", "gauge", "Entries in the kernel offload.", counted.offloaded_now);
+  const auto of_switch = node.offload().of_switch;
+  out.family("glocal_edge_offload_entries", "gauge", "Entries of flows in the kernel or the OpenFlow switch.");
+  out.add({}, of_switch ? of_switch->entries : counted.offloaded_now.value());
+  if (of_switch) {
+    out.family("glocal_edge_switch_connected", "gauge", "1 while the session with the OpenFlow switch is open.");
+    out.add({}, std::uint64_t{of_switch->is_connected ? 1U : 0U});
+    out.family("glocal_edge_switch_changes_total", "counter", "Changes of its tables that were sent to the switch.");
+    out.add({}, of_switch->changes);
+  }
   one("glocal_edge_classifier_lookups_total", "counter", "Packets looked up in the classifier.",
       counted.classifier_lookups);
   one("glocal_edge_icmp_errors_sent_total", "counter", "ICMP errors sent, such as packet too big and time exceeded.",

@@ -198,6 +198,13 @@ json offload_json(const status_sources& sources) {
            {"packets", sources.counters->offloaded_packets.value()}};
   if (!state.problem.empty())
     out["problem"] = state.problem;
+  if (const auto& of = state.of_switch) {
+    out["entries"] = of->entries;
+    out["switch"] = {{"session", of->session},          {"connected", of->is_connected},
+                     {"overlay", of->offloads_overlay}, {"datapath_id", fmt::format("{:016x}", of->datapath_id)},
+                     {"waiting", of->waiting},          {"sessions", of->sessions},
+                     {"changes", of->changes}};
+  }
   return out;
 }
 

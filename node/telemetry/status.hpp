@@ -39,11 +39,21 @@ struct named_port {
   std::function<std::optional<bool>()> has_link = [] { return std::optional<bool>{}; };
 };
 
+/// Of an edge's OpenFlow switch; see dataplane::openflow::switch_status.
+struct switch_state {
+  /// Where it goes.
+  std::string session;
+  bool is_connected = false, offloads_overlay = false;
+  std::uint64_t datapath_id = 0, entries = 0, waiting = 0, sessions = 0, changes = 0;
+};
+
 /// Of an edge's offload.
 struct offload_state {
   bool is_on = false, carries_whole_frames = false;
   /// Why it is off, or does less than it could, for the operator; empty if there is nothing to say.
   std::string problem;
+  /// Nothing: it is the kernel's.
+  std::optional<switch_state> of_switch{};
 };
 
 struct status_sources {

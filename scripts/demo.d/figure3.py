@@ -106,10 +106,10 @@ def percentile(values, q):
     return ordered[min(len(ordered) - 1, int(q * len(ordered)))]
 
 
-def run(report, directory, offload):
+def run(report: Report, directory: pathlib.Path, config: pathlib.Path) -> None:
     web = WebSites(directory)
     started = time.monotonic()
-    glocal("up", with_offload(CONFIG, offload, directory), timeout=120)
+    glocal("up", config, timeout=120)
     await_edges(EDGES, "web")
     up_s = time.monotonic() - started
     report.figure("idle cluster, share of one core (aim: under 15 %)", f"{idle_share(CLUSTER):.1%}")
@@ -192,7 +192,7 @@ def run(report, directory, offload):
     report.figure("TCP connect seen by curl, p50 / p99", f"{percentile(connects, .5):.1f} / {percentile(connects, .99):.1f} ms")
     report.figure("exact-match hit share, all edges", f"{hits / max(1, hits + misses):.2%} of {hits + misses} packets")
     offloaded = sum(nodes[n]["edge"]["offload"]["packets"] for n in EDGES)
-    report.figure("forwarded by the kernel offload", f"{offloaded / max(1, hits + misses):.2%}" if edge["offload"]["on"]
+    report.figure("forwarded by the offloads", f"{offloaded / max(1, hits + misses):.2%}" if edge["offload"]["on"]
                   else f"none: {edge['offload']['problem']}")
     for instance in before:
         totals = [after[instance][arm]["rx_packets"] - before[instance][arm]["rx_packets"] for arm in (0, 1)]
@@ -227,7 +227,7 @@ def main():
     world = namespaces_and_links()
     interrupted = False
     try:
-        run(report, directory, options.offload)
+        run(report, directory, with_offload(CONFIG, options.offload, directory))
     except Failure as failure:
         report.check(False, "the scenario could be carried out", str(failure))
     except KeyboardInterrupt:

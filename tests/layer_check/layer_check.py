@@ -33,13 +33,13 @@ USES = {
 
 # The parts of a folder, in order: each may include only those before it. Tests may include any.
 PARTS = {
-    "dataplane": "wire classify overlay capture lisp exact_match southbound offload offload/tc switch/tables switch/pipeline "
-                 "switch/lcores functions dpdk",
+    "dataplane": "wire classify overlay capture lisp exact_match southbound offload offload/tc offload/openflow switch/tables "
+                 "switch/pipeline switch/lcores functions dpdk",
     "store": "api core engine engine/rocksdb table log protocol replication client etcd history testing",
     "runtime": "actor transport tls tcp sim",
     "actors": "policy model members store/shared store/client store/disk store/membership store/server catalogue digests lisp "
               "edge/shared edge/agent edge/service edge/vnf edge/steering edge/records edge/xtr mano",
-    "node": "config drivers catalogue faults router roles sets radius http telemetry api daemon replay launcher backup",
+    "node": "config openflow drivers catalogue faults router roles sets radius http telemetry api daemon replay launcher backup",
 }
 TEST_FILE = re.compile(r"_(test|fuzz)\.[ch]pp$|(^|/)(tests|testing)/")
 

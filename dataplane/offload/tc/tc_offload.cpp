@@ -161,10 +161,10 @@ std::optional<offload::handle> tc_offload::put(const offload_entry& wanted) noex
   return slot;
 }
 
-void tc_offload::remove(handle entry) noexcept {
+bool tc_offload::stop(handle entry) noexcept {
   shared(entries_[entry].hash) = 0;
   shared(entries_[entry].epoch) = 0;
-  taken_[entry] = 0;
+  return true;
 }
 
 offload_counts tc_offload::read(handle entry) const noexcept {

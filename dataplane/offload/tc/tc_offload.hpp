@@ -49,7 +49,8 @@ public:
   [[nodiscard]] std::size_t capacity() const noexcept override { return entries_.size(); }
   [[nodiscard]] bool serves(port_id port) const noexcept override { return links_[port].load().ifindex != 0; }
   [[nodiscard]] std::optional<handle> put(const offload_entry& entry) noexcept override;
-  void remove(handle entry) noexcept override;
+  [[nodiscard]] bool stop(handle entry) noexcept override;
+  void release(handle entry) noexcept override { taken_[entry] = 0; }
   [[nodiscard]] offload_counts read(handle entry) const noexcept override;
   void revoke(std::optional<std::uint32_t> path) noexcept override;
   void revoke_all() noexcept override;

@@ -55,7 +55,7 @@ byte_view quoted(const address_pair& of) noexcept {
 /// The inner packet of an overlay one, empty when it is none or can't be read.
 byte_view carried(const address_pair& of) noexcept {
   if (of.protocol != ip_protocol::udp || of.is_fragment || of.payload.size() <= udp_header_bytes ||
-      load_be16(of.payload.data() + 2) != lisp_data_port)
+      !is_overlay_port(load_be16(of.payload.data() + 2)))
     return {};
   const auto message = of.payload.subspan(udp_header_bytes);
   constexpr std::uint8_t gpe = 0x04; // RFC 9305 section 3: the P bit

@@ -177,7 +177,7 @@ bool burst_reader::read_ipv6(const packet& frame, const v4_port& port, fast_pack
 bool burst_reader::read_overlay(const packet& frame, const v4_port& port, std::optional<ip_address>& last_edge,
                                 fast_packet& out) const noexcept {
   const auto read = [&](auto outer) {
-    if (outer.protocol() != ip_protocol::udp || outer.destination_port() != lisp_data_port ||
+    if (outer.protocol() != ip_protocol::udp || !is_overlay_port(outer.destination_port()) ||
         !is_addressed_to(frame.data, port.mac))
       return false;
     if (const auto sender = outer.source_address(); sender != last_edge) {

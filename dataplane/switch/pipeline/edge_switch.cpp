@@ -21,7 +21,7 @@ wake_moderation::settings moderation_of(const switch_config& config, const lcore
 edge_switch::edge_switch(const switch_config& config, lcore_channel& border, std::uint64_t now_ns)
     : context_{config, border}, moderation_{moderation_of(config, border)}, file_{config.file, config.flows,
                                                                                   config.paths},
-      tables_{config, file_}, tunnels_{config.tunnels}, flows_{context_, tables_, file_, now_ns} {}
+      tables_{config, file_}, tunnels_{config.tunnels, config.vxlan_rlocs}, flows_{context_, tables_, file_, now_ns} {}
 
 void edge_switch::process_burst(std::span<const packet> frames, std::uint64_t now_ns, tx_sink& out,
                                 bool is_behind) noexcept {

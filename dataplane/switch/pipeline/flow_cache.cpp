@@ -339,7 +339,7 @@ void flow_cache::program_again(std::uint32_t index) noexcept {
   if (!has_its_path(index))
     return end_flow(index, removal::evicted);
   context_.counted.flows_resteered.add();
-  flows_.clear_entries(index);
+  flows_.clear_entries(index, true);
   plan(flows_.about(index).tenant, flows_.about(index).forward, tables_.paths()[flows_[index].path_slot].program,
        plan_);
   if (!program(index, plan_))

@@ -71,8 +71,26 @@ void offloader::learn_from(const fast_packet& in, Ip ip, flow_table::entry entry
   if (context_.capture.wants_flow(in.where.tenant(), tuple_of(ip))) [[unlikely]]
     return;
 
-  const auto action = resolve(tables_, {in.where, path != nullptr ? &path->program : nullptr, entry.step,
-                                        flow.routes[static_cast<std::size_t>(entry.step.way)]});
+  const auto finished = finish(entry, in.where, in_port, decapsulates, ip.destination_address(), inner_packet::of(ip));
+  if (!finished)
+    return;
+  const auto outer = decapsulates ? std::optional{outer_headers_of(in.frame->data)} : std::nullopt;
+  if (offloaded_.is_empty())
+    back_end_->renew(context_.now_ns + to_ns(lease));
+  offloaded_.put({{in_port, tables_.ports().v4(in_port).mac, outer, tuple_of(ip)},
+                  finished->action,
+                  path != nullptr ? std::optional{path->id} : std::nullopt},
+                 finished->step);
+}
+
+std::optional<offloader::finished_step> offloader::finish(flow_table::entry entry, place where, port_id in_port,
+                                                          bool decapsulates, const ip_address& destination,
+                                                          const inner_packet& inner) noexcept {
+  const auto& flow = cache_.table()[entry.flow];
+  const auto* path = flow.what == flow::kind::on_path ? &tables_.paths()[flow.path_slot] : nullptr;
+  const auto way = static_cast<std::size_t>(entry.step.way);
+  const forwarding_query query{where, path != nullptr ? &path->program : nullptr, entry.step, flow.routes[way]};
+  const auto action = resolve(tables_, query);
   const auto& ports = tables_.ports();
   offload_action finished;
   finished.decrements_ttl = ports.v4(in_port).kind == port_kind::attachment;
@@ -80,39 +98,46 @@ void offloader::learn_from(const fast_packet& in, Ip ip, flow_table::entry entry
   if (action.what == forwarding_action::kind::deliver && action.vlan == 0) {
     finished.port = action.port;
     finished.mtu = ports.v4(action.port).mtu;
-    hop = next_hop(*ports.find(action.port), ip.destination_address());
+    hop = next_hop(*ports.find(action.port), destination);
   } else if (action.what == forwarding_action::kind::tunnel && !decapsulates) { // see egress::wait_for_agreement()
-    const auto* way = tunnels_.find_or_make(*action.rloc, format_of(action.header), ports);
-    if (way == nullptr || !(finished.outer = outer_headers_for(way->through, action.header, inner_packet::of(ip))))
-      return;
-    finished.port = way->through.out_port;
-    finished.mtu = static_cast<std::uint16_t>(room_for_inner(way->through, action.header));
-    hop = way->next_hop;
+    const auto* to = tunnels_.find_or_make(*action.rloc, format_of(action.header), ports);
+    if (to == nullptr || !(finished.outer = outer_headers_for(to->through, action.header, inner)))
+      return std::nullopt;
+    finished.port = to->through.out_port;
+    finished.mtu = static_cast<std::uint16_t>(room_for_inner(to->through, action.header));
+    hop = to->next_hop;
   } else
-    return;
+    return std::nullopt;
   const auto* neighbour = back_end_->serves(finished.port) ? link_.find_ready(finished.port, hop) : nullptr;
   if (neighbour == nullptr)
-    return;
+    return std::nullopt;
   finished.destination = *neighbour;
   finished.source = ports.v4(finished.port).mac;
+  if (query.hop() != nullptr)
+    finished.hop = static_cast<std::uint16_t>(way << 8 | entry.step.position);
+  return finished_step{finished,
+                       {.flow = entry.flow,
+                        .at = {where, entry.step},
+                        .account = path != nullptr ? path->account : flow::no_account,
+                        .in_port = in_port,
+                        .out_port = finished.port,
+                        .decapsulates = decapsulates,
+                        .encapsulates = finished.outer.has_value(),
+                        .is_metered = path != nullptr && is_metered(path->program, where, entry.step, flow.routes[1]),
+                        .next_hop = hop,
+                        .next_hop_mac = finished.destination}};
+}
 
-  const auto tuple = tuple_of(ip);
-  const auto outer = decapsulates ? std::optional{outer_headers_of(in.frame->data)} : std::nullopt;
-  if (offloaded_.is_empty())
-    back_end_->renew(context_.now_ns + to_ns(lease));
-  offloaded_.put({{in_port, ports.v4(in_port).mac, outer, tuple},
-                  finished,
-                  path != nullptr ? std::optional{path->id} : std::nullopt},
-                 {.flow = entry.flow,
-                  .at = {in.where, entry.step},
-                  .account = path != nullptr ? path->account : flow::no_account,
-                  .in_port = in_port,
-                  .out_port = finished.port,
-                  .decapsulates = decapsulates,
-                  .encapsulates = finished.outer.has_value(),
-                  .is_metered = path != nullptr && is_metered(path->program, in.where, entry.step, flow.routes[1]),
-                  .next_hop = hop,
-                  .next_hop_mac = finished.destination});
+/// False if the flow's packets come that way no more, or the offload can't take them where they go now.
+bool offloader::redirect(std::uint32_t index, const offloaded_step& step) noexcept {
+  const auto& forward = cache_.table().about(step.flow).forward;
+  const auto tuple = step.at.step.way == direction::forward ? forward : forward.reversed();
+  const auto entry = cache_.table().find(flow_key{step.at.where, tuple});
+  if (entry.flow != step.flow || entry.step != step.at.step)
+    return false;
+  const auto finished = finish(entry, step.at.where, step.in_port, step.decapsulates, tuple.destination,
+                               {.kind = tuple.source.is_v4() ? packet_kind::ipv4 : packet_kind::ipv6});
+  return finished && offloaded_.redirect(index, finished->action, finished->step);
 }
 
 void offloader::revoke_for(const command& order) noexcept {
@@ -165,10 +190,14 @@ void offloader::keep_up() noexcept {
 }
 
 void offloader::look_after(std::uint32_t index) noexcept {
+  if (offloaded_.is_leaving(index))
+    return offloaded_.remove(index);
   const auto* step = offloaded_.find(index);
   if (step == nullptr)
     return;
   const auto silence_ns = offloaded_.collect(index);
+  if (offloaded_.awaits_action(index) && cache_.is_fresh(step->flow) && !redirect(index, *step))
+    return offloaded_.remove(index);
   const auto* neighbour = link_.keep_known(step->out_port, step->next_hop);
   const auto& identity = cache_.table().about(step->flow); // a capture may have learnt of it from a NAT
   if (silence_ns >= to_ns(idle_timeout) || neighbour == nullptr || *neighbour != step->next_hop_mac ||

@@ -3,8 +3,8 @@
 //
 // An entry is made from a packet that is about to take the fast path: its match is that packet's own headers, which
 // have passed every check, and its action is resolve()'s. Whatever resolve() depends on revokes entries before it
-// changes; the next packet then comes to the lcore, and makes the entry anew. Entries end with their flow's
-// (flow_table.hpp).
+// changes; the next packet then comes to the lcore, and makes the entry anew. Where an offload asks for it, the entries
+// of a re-steered path get their new action without a packet. Entries end with their flow's (flow_table.hpp).
 //
 // Threading: one thread, the lcore. Without an offload it does nothing.
 
@@ -49,6 +49,17 @@ public:
   [[nodiscard]] std::uint64_t deadline() const noexcept { return offloaded_.is_empty() ? UINT64_MAX : due_ns_; }
 
 private:
+  struct finished_step {
+    offload_action action;
+    offloaded_step step;
+  };
+
+  /// For the packets that take `entry` at `where`. Nothing if an offload can't forward them, or not yet.
+  /// REQUIRES: the flow is fresh, and on a path or of no service.
+  [[nodiscard]] std::optional<finished_step> finish(flow_table::entry entry, place where, port_id in_port,
+                                                    bool decapsulates, const ip_address& destination,
+                                                    const inner_packet& inner) noexcept;
+  [[nodiscard]] bool redirect(std::uint32_t index, const offloaded_step& step) noexcept;
   void learn_from(const burst& packets) noexcept;
   template <class Ip>
   void learn_from(const fast_packet& in, Ip ip, flow_table::entry entry) noexcept;

@@ -199,8 +199,8 @@ void flow_table::erase_entry(std::uint32_t flow, std::uint32_t index) noexcept {
   places_.release(index);
 }
 
-void flow_table::clear_entries(std::uint32_t flow) noexcept {
-  offloaded_.remove_flow(flow);
+void flow_table::clear_entries(std::uint32_t flow, bool keeps_resteered) noexcept {
+  offloaded_.remove_flow(flow, keeps_resteered);
   for (auto next = std::exchange(first_place_[flow], none); next != none;) {
     const auto index = next;
     next = places_[index].next;
@@ -255,6 +255,7 @@ void flow_table::remove(std::uint32_t flow) noexcept {
   timers_.cancel(flow);
   count_on(flow, flow::no_account);
   clear_entries(flow);
+  offloaded_.forget_flow(flow);
   if (identities_[flow].is_named)
     names_.erase(name_of(identities_[flow].tenant, identities_[flow].forward), flow);
   end_wait(flow);

@@ -175,7 +175,8 @@ public:
   [[nodiscard]] bool add_entry(std::uint32_t flow, place where, path_step step, const match_table::prepared& key,
                                port_id counted_at) noexcept;
   /// Removes the entries of `flow`, also from the offload; it keeps its name.
-  void clear_entries(std::uint32_t flow) noexcept;
+  /// @param keeps_resteered as of offload_table::remove_flow().
+  void clear_entries(std::uint32_t flow, bool keeps_resteered = false) noexcept;
   /// Makes it a flow on the path that has this slot of the path table.
   void put_on(std::uint32_t flow, std::uint32_t path_slot) noexcept;
   /// With those of a former path there that have yet to end.

@@ -16,17 +16,42 @@ void offload_table::put(const offload_entry& entry, const offloaded_step& step) 
   if (!handle)
     return;
   auto& index = of_handle_[*handle];
-  if (index != none) { // of the same flow, as one match leads to one flow
+  if (index != none) {
     (void)collect(index);
-    records_[index].step = step;
-    return;
+    unlink(index); // a leaving one may have been a former flow's
+  } else {
+    index = records_.acquire(); // there is one for each handle
+    records_[index] = {{}, *handle, none, none, {}, now_ns_};
+    counted_.offloaded_now.add();
   }
-  index = records_.acquire(); // there is one for each handle
-  const auto next = std::exchange(first_of_flow_[step.flow], index);
-  records_[index] = {step, *handle, none, next, {}, now_ns_};
-  if (next != none)
-    records_[next].previous = index;
-  counted_.offloaded_now.add();
+  link(index, step);
+}
+
+bool offload_table::redirect(std::uint32_t index, const offload_action& action, const offloaded_step& step) noexcept {
+  if (!back_end_->redirect(records_[index].handle, action))
+    return false;
+  records_[index].step = step;
+  return true;
+}
+
+void offload_table::link(std::uint32_t index, const offloaded_step& step) noexcept {
+  auto& linked = records_[index];
+  linked.step = step;
+  linked.what = state::forwarding;
+  linked.previous = none;
+  linked.next = std::exchange(first_of_flow_[step.flow], index);
+  if (linked.next != none)
+    records_[linked.next].previous = index;
+}
+
+void offload_table::unlink(std::uint32_t index) noexcept {
+  auto& gone = records_[index];
+  const auto flow = std::exchange(gone.step.flow, none);
+  if (flow == none)
+    return;
+  (gone.previous != none ? records_[gone.previous].next : first_of_flow_[flow]) = gone.next;
+  if (gone.next != none)
+    records_[gone.next].previous = gone.previous;
 }
 
 std::uint64_t offload_table::collect(std::uint32_t index) noexcept {
@@ -39,12 +64,14 @@ std::uint64_t offload_table::collect(std::uint32_t index) noexcept {
   known.used_ns = now_ns_;
 
   const auto& step = known.step;
-  auto& used = flows_[step.flow];
-  used.last_used_ns = std::max(used.last_used_ns, now_ns_);
-  used.packets += news.packets;
-  used.bytes += news.ip_bytes;
-  if (step.is_metered)
-    tallies_[step.flow].add(step.at.step.way, news.packets, news.ip_bytes);
+  if (step.flow != none) {
+    auto& used = flows_[step.flow];
+    used.last_used_ns = std::max(used.last_used_ns, now_ns_);
+    used.packets += news.packets;
+    used.bytes += news.ip_bytes;
+    if (step.is_metered)
+      tallies_[step.flow].add(step.at.step.way, news.packets, news.ip_bytes);
+  }
   const auto frame_bytes = [&](bool has_outer) {
     return news.ip_bytes + news.packets * (ethernet_header_bytes + (has_outer ? offload_outer_bytes : 0));
   };
@@ -60,15 +87,31 @@ std::uint64_t offload_table::collect(std::uint32_t index) noexcept {
 }
 
 void offload_table::remove(std::uint32_t index) noexcept {
+  auto& gone = records_[index];
+  const bool is_over = back_end_->stop(gone.handle);
   (void)collect(index);
-  const auto& gone = records_[index];
-  back_end_->remove(gone.handle);
+  if (!is_over) {
+    gone.what = state::leaving;
+    return;
+  }
+  // It went on for a moment after the first FIN, so it may have carried the last acknowledgement.
+  if (gone.what == state::leaving && gone.step.flow != none)
+    if (auto& seen = flows_[gone.step.flow].tcp_state; (seen & flow::both_closed) == flow::both_closed)
+      seen |= static_cast<std::uint8_t>(flow::sent_ack << static_cast<unsigned>(gone.step.at.step.way));
+  back_end_->release(gone.handle);
   of_handle_[gone.handle] = none;
-  (gone.previous != none ? records_[gone.previous].next : first_of_flow_[gone.step.flow]) = gone.next;
-  if (gone.next != none)
-    records_[gone.next].previous = gone.previous;
+  unlink(index);
+  gone.what = state::free;
   records_.release(index);
   counted_.offloaded_now.decrement();
+}
+
+void offload_table::remove_all_of(std::uint32_t flow, bool keeps_resteered) noexcept {
+  for (auto next = first_of_flow_[flow]; next != none;) {
+    const auto index = std::exchange(next, records_[next].next);
+    if (!keeps_resteered || !awaits_action(index))
+      remove(index);
+  }
 }
 
 } // namespace glocal::dataplane

@@ -1,8 +1,9 @@
 #pragma once
 // The entries that one lcore has put into its offload: whose they are, and where their packets are counted.
 //
-// Invariants: each belongs to a flow that has entries in the flow table, which removes them with those. What an entry
-// has forwarded is counted once, before it changes or goes at the latest.
+// Invariants: each that forwards belongs to a flow that has entries in the flow table, which removes them with those.
+// What an entry has forwarded is counted once. A removed entry stays here until the offload has its last counts, which
+// may be after its flow has ended.
 // Threading: one thread. Only the constructor allocates.
 
 #include "dataplane/offload/offload.hpp"
@@ -27,6 +28,7 @@ inline void count_step(path_counters& on, place where, path_step step, offload_c
 
 /// What the lcore has to know of an entry to count its packets and to follow its neighbour.
 struct offloaded_step {
+  /// `none` once the flow has ended.
   std::uint32_t flow = none;
   flow_entry at;
   /// Of its path; `flow::no_account` for traffic of no service.
@@ -56,22 +58,37 @@ public:
       for (auto index = first_of_flow_[flow]; index != none; index = records_[index].next)
         (void)collect(index);
   }
-  void remove_flow(std::uint32_t flow) noexcept {
+  /// @param keeps_resteered but for those that await_action(), and for which redirect() or remove() will follow.
+  void remove_flow(std::uint32_t flow, bool keeps_resteered = false) noexcept {
+    if (!is_empty() && first_of_flow_[flow] != none)
+      remove_all_of(flow, keeps_resteered);
+  }
+  /// The flow's index may be another's from now on. REQUIRES: remove_flow().
+  void forget_flow(std::uint32_t flow) noexcept {
     while (!is_empty() && first_of_flow_[flow] != none)
-      remove(first_of_flow_[flow]);
+      unlink(first_of_flow_[flow]);
   }
 
   // For a walk over all entries, whose indices are below high_water().
   [[nodiscard]] std::uint32_t high_water() const noexcept { return records_.high_water(); }
-  /// Null where no entry has this index.
+  /// Null where no entry has this index, or it is removed.
   [[nodiscard]] const offloaded_step* find(std::uint32_t index) const noexcept {
-    return records_[index].step.flow != none ? &records_[index].step : nullptr;
+    return records_[index].what == state::forwarding ? &records_[index].step : nullptr;
   }
+  /// Whether it is removed, and remove() has to be called again for its last counts.
+  [[nodiscard]] bool is_leaving(std::uint32_t index) const noexcept { return records_[index].what == state::leaving; }
+  /// As of offload.
+  [[nodiscard]] bool awaits_action(std::uint32_t index) const noexcept {
+    return back_end_->awaits_action(records_[index].handle);
+  }
+  /// False if the offload can't do that.
+  [[nodiscard]] bool redirect(std::uint32_t index, const offload_action& action, const offloaded_step& step) noexcept;
   /// Counts what the entry has forwarded. @return for how long it has had no packet, in nanoseconds.
   [[nodiscard]] std::uint64_t collect(std::uint32_t index) noexcept;
   void remove(std::uint32_t index) noexcept;
 
 private:
+  enum class state : std::uint8_t { free, forwarding, leaving };
   struct record {
     offloaded_step step;
     offload::handle handle = 0;
@@ -79,7 +96,12 @@ private:
     std::uint32_t previous = none, next = none;
     offload_counts counted;
     std::uint64_t used_ns = 0;
+    state what = state::free;
   };
+
+  void remove_all_of(std::uint32_t flow, bool keeps_resteered) noexcept;
+  void link(std::uint32_t index, const offloaded_step& step) noexcept;
+  void unlink(std::uint32_t index) noexcept;
 
   offload* const back_end_;
   const std::span<flow> flows_;

@@ -1,6 +1,7 @@
 #pragma once
 // Every bound and clock of one switch, with its reason. All memory they imply is reserved at construction.
 
+#include "base/net.hpp"
 #include "dataplane/overlay/secrets.hpp"
 #include "dataplane/switch/tables/flow_file.hpp"
 #include "dataplane/wire/flow_projection.hpp"
@@ -8,6 +9,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <vector>
 
 namespace glocal::dataplane {
 
@@ -123,6 +125,8 @@ struct switch_config {
 
   /// Remote RLOCs at once, in both encapsulation formats.
   std::size_t tunnels = 4096;
+  /// Edges that are spoken to in VXLAN-GPE, because their switch knows no LISP.
+  std::vector<ip_address> vxlan_rlocs{};
 
   /// Packets as most are (dataplane/wire/simple_packet.hpp) take the fast path. Without, all take the slow one, which
   /// does the same to them: for tests that compare, and to measure.

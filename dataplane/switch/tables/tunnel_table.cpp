@@ -20,7 +20,9 @@ std::optional<tunnel_table::way> tunnel_table::plan(const ip_address& rloc, tunn
   const auto* port = other != detours_.end() ? ports.find(other->through) : ports.towards(rloc);
   if (port == nullptr)
     return std::nullopt;
-  const auto& encapsulation = format == tunnel_format::plain ? lisp() : lisp_gpe_nsh();
+  const auto& encapsulation = format == tunnel_format::plain             ? lisp()
+                              : std::ranges::count(vxlan_rlocs_, to) > 0 ? vxlan_gpe_nsh()
+                                                                         : lisp_gpe_nsh();
   // MAC addresses are filled in on the way out, as for every other packet.
   way out{rloc, format, make_tunnel(encapsulation, own_address_for(*port, to), to, {}, {}, port->id, port->mtu),
           next_hop(*port, to)};

@@ -27,7 +27,11 @@ public:
     ip_address next_hop;
   };
 
-  explicit tunnel_table(std::size_t capacity) : ways_{capacity}, index_{capacity} { recent_.fill(none); }
+  /// @param vxlan_rlocs as of switch_config.
+  explicit tunnel_table(std::size_t capacity, std::vector<ip_address> vxlan_rlocs = {})
+      : ways_{capacity}, index_{capacity}, vxlan_rlocs_{std::move(vxlan_rlocs)} {
+    recent_.fill(none);
+  }
 
   /// The way to `rloc` now, by its detour if it has one; nothing when no underlay port leads there. Cost: O(ports).
   [[nodiscard]] std::optional<way> plan(const ip_address& rloc, tunnel_format format,
@@ -67,6 +71,7 @@ private:
   hash_index index_;
   std::array<std::uint32_t, 64> recent_;
   std::vector<detour> detours_;
+  std::vector<ip_address> vxlan_rlocs_;
 };
 
 } // namespace glocal::dataplane

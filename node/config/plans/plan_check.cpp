@@ -128,6 +128,10 @@ private:
   }
 
   bool is_kernel_device(const node_config& node, const std::string& interface) {
+    if (node.openflow && node.openflow->bridge.empty())
+      return wrong(kind_,
+                   interface + " is a port of the OpenFlow switch of " + quoted(node.name) + ", not of its kernel",
+                   "disturb it with the switch's own commands");
     return !interface.starts_with("pci:") ||
            wrong(kind_, "DPDK drives " + interface + " of " + quoted(node.name) + ", so the kernel can't disturb it",
                  "disturb the port of the switch that it is plugged into");

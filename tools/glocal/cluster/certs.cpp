@@ -66,9 +66,14 @@ int certificates_issue(const certificate_options& options, const std::vector<std
       return no_match;
     }
   const auto validity = days_or(options.days, node::certificate_validity);
-  for (const auto& name : meant) {
-    if (const auto issued =
-            node::issue_certificate(options.directory, *config->find_node(name), config->name, validity, options.renew);
+  std::vector<node::node_config> holders;
+  for (const auto& name : meant)
+    if (const auto holder = holders.emplace_back(*config->find_node(name));
+        holder.openflow && holder.openflow->uses_tls())
+      holders.emplace_back().name = node::switch_name_of(name);
+  for (const auto& holder : holders) {
+    const auto& name = holder.name;
+    if (const auto issued = node::issue_certificate(options.directory, holder, config->name, validity, options.renew);
         !issued) {
       complain(to_string(issued.error()));
       return failed;
@@ -79,6 +84,8 @@ int certificates_issue(const certificate_options& options, const std::vector<std
   std::cerr << "Copy ca.crt, NODE.crt and NODE.key to " << config->security.certificates
             << " on the machine of each NODE, readable only by glocald's user. Then check there:\n  glocal check "
             << options.file << " --node NODE\n";
+  if (holders.size() > meant.size())
+    std::cerr << "Install ca.crt, NODE.switch.crt and NODE.switch.key on the OpenFlow switch of NODE.\n";
   if (!config->uses_tls())
     std::cerr << "note: this cluster file has TLS turned off; set 'security: {tls: on}'\n";
   return done;

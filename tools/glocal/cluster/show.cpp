@@ -85,6 +85,27 @@ std::string offload_cell(const json& edge) {
   return at(edge, {"offload", "on"}) == true ? "on, " + cell(at(edge, {"offload", "packets"})) + " packets" : "off";
 }
 
+/// The edges' OpenFlow switches, with the share of the packets that each has carried since its edge started.
+std::string switch_table(const std::vector<answer>& answers) {
+  table out{{"SWITCH OF", "SESSION", "STATE", "DATAPATH ID", "OFFLOADS", "ENTRIES", "WAITING", "PACKETS"}};
+  for (const auto& one : answers) {
+    const auto &edge = at(one.body, {"edge"}), &offload = at(edge, {"offload"}), &of = at(offload, {"switch"});
+    if (!of.is_object())
+      continue;
+    const auto count = [](const json& value) { return value.is_number() ? value.get<double>() : 0; };
+    const auto all = count(at(edge, {"exact_hits"})) + count(at(edge, {"exact_misses"}));
+    const bool is_up = at(of, {"connected"}) == true;
+    char share[32];
+    std::snprintf(share, sizeof share, "%.1f %%", 100 * count(at(offload, {"packets"})) / std::max(all, 1.0));
+    out.add({one.node, cell(at(of, {"session"})), is_up ? "up" : "down", is_up ? cell(at(of, {"datapath_id"})) : "-",
+             at(offload, {"on"}) != true   ? "nothing"
+             : at(of, {"overlay"}) == true ? "ports, overlay"
+                                           : "ports",
+             cell(at(offload, {"entries"})), cell(at(of, {"waiting"})), share});
+  }
+  return out.text();
+}
+
 /// A line for each reason why the offload is off or limited, with the edges that give it.
 std::string offload_problems(const std::vector<answer>& answers) {
   std::map<std::string, std::string> edges;
@@ -157,6 +178,7 @@ void print_status(const node::cluster_state& state, const std::vector<answer>& a
   }
   std::cout << nodes.text();
   print_section(edges.text());
+  print_section(switch_table(answers));
   print_section(offload_problems(answers));
   print_section(instances.text());
   print_section(stores.text());

@@ -79,6 +79,8 @@ public:
         cursors_[one.node] = number(at(one.body, {"next"}));
         lost_before_[one.node] = number(at(one.body, {"records_lost"}));
         refused_before_[one.node] = number(at(one.body, {"ids_refused"}));
+        if (at(one.body, {"switch"}) == true)
+          with_switches_.push_back(one.node);
       }
     if (cursors_.empty()) {
       complain(code_ == done ? "cluster '" + state_.cluster + "' has no edge" : "no edge answered");
@@ -99,6 +101,8 @@ public:
     std::string last_refusal;
     // Sessions would end while those are waited for that have not answered just now.
     std::erase_if(nodes, [this](const auto& node) { return !cursors_.contains(node); });
+    // First, or a switch would carry the first traced packets past its edge.
+    pause_switches(static_cast<std::uint64_t>(options_.seconds));
     const auto answers = ask_nodes(state_, nodes, "/api/v1/trace/start", body.dump());
     for (const auto& one : answers) {
       if (is_edge(one))
@@ -114,6 +118,7 @@ public:
     }
     if (sessions_.empty()) {
       complain("none of the selected nodes is a reachable edge");
+      stop();
       return code_ == done ? static_cast<int>(no_match) : unreachable;
     }
     return done;
@@ -311,6 +316,12 @@ private:
     for (const auto& [node, session] : sessions_)
       bodies[node] = {{"session", session}};
     (void)tell_each(state_, "/api/v1/trace/stop", bodies);
+    pause_switches(0);
+  }
+
+  void pause_switches(std::uint64_t seconds) {
+    if (!with_switches_.empty())
+      (void)ask_nodes(state_, with_switches_, "/api/v1/trace/pause-switch", json{{"seconds", seconds}}.dump());
   }
 
   struct packet {
@@ -321,6 +332,7 @@ private:
 
   const trace_options& options_;
   const node::cluster_state& state_;
+  std::vector<std::string> with_switches_;
   int code_ = done;
   std::map<std::string, std::uint64_t> cursors_, sessions_;
   /// Counters of edges: before the trace, and since it began.
