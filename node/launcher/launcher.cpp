@@ -228,6 +228,9 @@ private:
         return unexpected{stop_early().value_or(
             launch_error{launch_error::kind::host, "cannot set up " + step.what + ": " + done.error().message})};
     }
+    for (const auto& node : config_.nodes)
+      if (node.openflow && node.openflow->is_private)
+        deepen_queues(*node.openflow, place_->holder().pid);
     if (!tap_points_of_links(config_).empty())
       if (const auto shaped = injector_program{state_.config, directory_, {}, place_->enter({})}.shape_links(); !shaped)
         return error(launch_error::kind::host, "cannot give the links their delay, loss or rate: " + shaped.error());

@@ -1,9 +1,13 @@
 #include "node/launcher/private_switch.hpp"
 
+#include "base/os/descriptor.hpp"
 #include "dataplane/offload/openflow/layout.hpp"
 #include "dataplane/overlay/encapsulation.hpp"
 #include "node/openflow/ovs_bridge.hpp"
 #include "node/router/kept_daemon.hpp"
+
+#include <sys/socket.h>
+#include <sys/syscall.h>
 
 namespace glocal::node {
 namespace {
@@ -68,6 +72,28 @@ expected<std::vector<topology_step>, std::string> plan_private_switches(const cl
     add({"ip", "-batch", "-"}, tunnel_routes(of.bridge));
   }
   return out;
+}
+
+void deepen_queues(const openflow_config& of, int holder) {
+  // Its pidfile has the number that it has in the sandbox.
+  const auto session = connect_to_bridge(of, "/proc/" + std::to_string(holder) + "/root");
+  ucred peer{};
+  socklen_t size = sizeof peer;
+  if (!session || ::getsockopt(session->get(), SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0)
+    return;
+  const descriptor process{static_cast<int>(::syscall(SYS_pidfd_open, peer.pid, 0))};
+  std::error_code failure;
+  for (const auto& file : std::filesystem::directory_iterator{"/proc/" + std::to_string(peer.pid) + "/fd", failure}) {
+    const auto number = std::stoi(file.path().filename());
+    const descriptor copy{static_cast<int>(::syscall(SYS_pidfd_getfd, process.get(), number, 0))};
+    int family = 0;
+    size = sizeof family;
+    if (::getsockopt(copy.get(), SOL_SOCKET, SO_DOMAIN, &family, &size) != 0 || family != AF_PACKET)
+      continue;
+    constexpr int queue_bytes = 4 << 20;
+    if (::setsockopt(copy.get(), SOL_SOCKET, SO_RCVBUFFORCE, &queue_bytes, sizeof queue_bytes) != 0)
+      (void)::setsockopt(copy.get(), SOL_SOCKET, SO_RCVBUF, &queue_bytes, sizeof queue_bytes);
+  }
 }
 
 } // namespace glocal::node

@@ -16,4 +16,9 @@ namespace glocal::node {
 [[nodiscard]] expected<std::vector<topology_step>, std::string>
 plan_private_switches(const cluster_config& config, const std::filesystem::path& directory);
 
+/// Gives the ports that the switch has now a receive queue of 4 MiB, as the edge's own have, or of net.core.rmem_max
+/// without privileges. Open vSwitch has no setting for that, and the kernel's default holds some 90 frames, which a
+/// few TCP connections overflow. Where the kernel refuses, they keep that. @param holder of the sandbox.
+void deepen_queues(const openflow_config& of, int holder);
+
 } // namespace glocal::node

@@ -6,6 +6,9 @@
 #include <filesystem>
 #include <sstream>
 
+#include <sys/socket.h>
+#include <sys/un.h>
+
 namespace glocal::node {
 namespace {
 
@@ -17,6 +20,17 @@ std::string mark_of(const std::string& instance) {
 
 std::string session_socket_of(const openflow_config& of) {
   return std::filesystem::path{of.database}.replace_filename(of.bridge + ".mgmt");
+}
+
+expected<descriptor, std::string> connect_to_bridge(const openflow_config& of, const std::string& root) {
+  const auto path = root + session_socket_of(of);
+  sockaddr_un address{AF_UNIX, {}};
+  if (path.copy(address.sun_path, sizeof address.sun_path - 1) < path.size())
+    return unexpected{std::string{"the path is too long for a Unix socket"}};
+  descriptor socket{::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)};
+  if (!socket || ::connect(socket.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0)
+    return unexpected{std::generic_category().message(errno)};
+  return socket;
 }
 
 std::vector<std::string> ovs_vsctl_for(const openflow_config& of) {

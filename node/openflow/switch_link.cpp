@@ -7,8 +7,6 @@
 #include "runtime/tcp/sockets.hpp"
 
 #include <sys/eventfd.h>
-#include <sys/socket.h>
-#include <sys/un.h>
 
 namespace glocal::node {
 namespace {
@@ -34,18 +32,10 @@ std::string describe_session(const openflow_config& of) {
 }
 
 expected<descriptor, std::string> dial_switch(const openflow_config& of) {
-  if (of.connect) {
-    const auto made = runtime::start_connecting(to_string(of.connect->address), of.connect->port);
-    return made ? expected<descriptor, std::string>{descriptor{*made}} : unexpected{made.error()};
-  }
-  const auto path = session_socket_of(of);
-  sockaddr_un address{AF_UNIX, {}};
-  if (path.copy(address.sun_path, sizeof address.sun_path - 1) < path.size())
-    return unexpected{std::string{"the path is too long for a Unix socket"}};
-  descriptor socket{::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0)};
-  if (!socket || ::connect(socket.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0)
-    return unexpected{std::generic_category().message(errno)};
-  return socket;
+  if (!of.connect)
+    return connect_to_bridge(of);
+  const auto made = runtime::start_connecting(to_string(of.connect->address), of.connect->port);
+  return made ? expected<descriptor, std::string>{descriptor{*made}} : unexpected{made.error()};
 }
 
 } // namespace

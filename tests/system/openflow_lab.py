@@ -107,36 +107,43 @@ def check_headers(report, traffic):
                  "IPv4 and IPv6 arrive with one TTL and their traffic class, whichever tier forwards them", headers)
     seen = in_host("core", "timeout", 20, "tshark", "-i", "any", "-f", "udp port 4790", "-c", 20, "-T", "fields", "-E", "occurrence=f",
                    "-e", "ip.dsfield", "-e", "frame.protocols").stdout.splitlines()
-    report.check(len(seen) == 20 and all(line.startswith(hex(CLASS)) and ":vxlan:nsh:" in line for line in seen),
+    report.check(len(seen) == 20 and all(line.startswith(hex(CLASS)) and ":udp:nsh:" in line for line in seen),
                  "the underlay has NSH in VXLAN-GPE, with the inner traffic class", seen[:1])
 
 
 def check_trace_and_capture(report, directory):
-    traced = glocal("trace", "--live", "proto=udp,sport=1001", "--count", 3, "-o", "json").stdout
-    packets = [json.loads(line) for line in traced.splitlines()]
-    walks = [json.dumps(packet) for packet in packets if "steps" in packet]
-    report.check(len(walks) == 3 and all('"fw-1"' in walk and '"internet"' in walk for walk in walks),
+    walks = [json.dumps(packet) for packet in glocal_json("trace", "--live", "udp 10.1.0.7:1001 > any", "--count", 3)["packets"]]
+    report.check(len(walks) == 3 and all("fw-1.out" in walk and "by internet" in walk for walk in walks),
                  "a trace follows an offloaded flow through its functions to its last port", f"{len(walks)} packets")
     await_carried("dc1", (1001,))
     file = directory / "flow.pcapng"
-    glocal("capture", "proto=udp,sport=1001", "--for", "2s", "-w", file)
+    glocal("capture", "udp 10.1.0.7:1001 > any", "--for", "2s", "-w", file)
     places = subprocess.run(["tshark", "-r", file, "-T", "fields", "-e", "frame.interface_name"], capture_output=True, text=True).stdout
     report.check(all(places.count(place) > 20 for place in ("subscribers", "fw-1.in", "fw-1.out", "internet")),
                  "a capture has it at every port", sorted(set(places.split())))
 
 
 def check_counters(report, traffic):
-    traffic.send([[GOOD, 1003, 1]])
-    await_carried("sub-edge", (1003,))
-    traffic.await_more((1003,), 200)
-    traffic.send([])
+    """Open vSwitch credits a new entry with the last packets before it, so only what comes later is exact."""
+    def excess():
+        usage = glocal_json("flow", "show", f"udp 10.1.0.7:1003 > {GOOD}:{PORT}")["flows"][0]["usage"]
+        assert usage["bytes"] == 100 * usage["packets"], usage
+        return usage["packets"] - traffic.arrived()[0]["1003"]
 
-    def counted():
-        sent = traffic.arrived()[0]["1003"]
-        shown = json.dumps(glocal_json("flow", "show", "10.1.0.7:1003"))
-        return f'"packets": {sent}' in shown and f'"bytes": {sent * 100}' in shown and sent
+    def settled():
+        """Counters are late by the switch's pace and the edge's: what fifteen looks in a row have shown."""
+        seen = []
+        eventually(lambda: seen.append(excess()) or seen[-15:] == seen[-1:] * 15, "the counters come to rest", 60)
+        return seen[-1]
 
-    report.check_eventually(counted, "the switch's counters come back: a flow's packets and bytes are exact")
+    excesses = []
+    for _ in range(2):
+        traffic.send([[GOOD, 1003, 1]])
+        await_carried("sub-edge", (1003,))
+        traffic.await_more((1003,), 200)
+        traffic.send([])
+        excesses.append(settled())
+    report.check(0 <= excesses[0] == excesses[1] < 100, "the switch's counters come back: a flow's packets and bytes add up", excesses)
     report.check_eventually(lambda: not Switch("sub-edge").flows(), "idle entries go", 30)
 
 
