@@ -241,6 +241,7 @@ expected<std::unique_ptr<lcores>, lcore_error> lcores::start(eal&, const lcore_c
       made->offload_.get());
   if (!file.empty())
     made->restore_eids(file + ".eids", config.ports_fingerprint);
+  made->has_former_ports_ = made->has_mappings();
   if (back_end != nullptr && !made->has_mappings()) // the former process's flows are not believed
     back_end->end_inherited(0);
   for (const auto& each : made->loops_)
@@ -354,14 +355,18 @@ expected<void, submit_error> lcores::submit_port(command&& order) {
   }
   auto fitted = config; // an order that is refused comes again, with the MTU that it asked for
   const auto mtu = fitted.mtu = fitted_mtu(config, *device);
+  if (is_on_switch) {
+    switch_->add_port(
+        config.id, {config.device.substr(switch_device.size()), config.vlan, mtu, config.kind == port_kind::underlay});
+    // The ports of the former process have their wiring, and go on without a session.
+    if (is_new && (!has_former_ports_ || config.is_new_function) && !switch_->await_wiring(std::chrono::seconds{1}))
+      return unexpected{submit_error::no_device};
+  }
   auto submitted = border_->submit(add_port{std::move(fitted)});
   if (!submitted)
     return submitted;
   if (is_new)
     ports_->put(carried, *on);
-  if (is_on_switch)
-    switch_->add_port(
-        config.id, {config.device.substr(switch_device.size()), config.vlan, mtu, config.kind == port_kind::underlay});
   ports_->describe(std::move(config), mtu);
   return submitted;
 }

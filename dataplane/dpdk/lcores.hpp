@@ -132,6 +132,8 @@ private:
   std::shared_ptr<tc_offload> offload_;
   std::shared_ptr<openflow::entry_slots> switch_;
   std::string switch_link_;
+  /// A former process has left its flows and routes, so it had the same ports.
+  bool has_former_ports_ = false;
   std::optional<buffer_pools> buffers_;
   std::uint16_t greatest_mtu_ = 0;
   std::unique_ptr<rss_stage> stage_;

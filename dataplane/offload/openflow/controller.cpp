@@ -27,6 +27,7 @@ void controller::disconnect() {
   session_.reset();
   is_open_ = false;
   port_changes_.reset();
+  wiring_sent_.reset();
   wiring_refusal_.clear();
   offload_refusal_.clear();
 }
@@ -62,9 +63,10 @@ void controller::follow(const message& heard, std::uint64_t now_ns) {
 }
 
 void controller::follow_ports() {
-  if (auto changed = slots_.take_ports()) {
-    ports_ = std::move(*changed);
+  if (const auto version = slots_.read_ports(ports_version_, ports_);
+      std::exchange(ports_version_, version) != version) {
     port_changes_.reset();
+    wiring_sent_.reset();
   }
   if (!is_open_ || std::exchange(port_changes_, session_->port_changes()) == session_->port_changes())
     return;
@@ -102,6 +104,13 @@ void controller::follow_ports() {
     tables_->rewrite();
 }
 
+void controller::confirm_wiring() {
+  if (!wiring_sent_)
+    wiring_sent_ = mirror_.changes();
+  if (mirror_.has_confirmed(*wiring_sent_))
+    slots_.confirm_wiring(ports_version_);
+}
+
 std::string controller::why_no_offload() const {
   if (!settings_.offloads)
     return "flow.offload is 'off'";
@@ -122,6 +131,7 @@ expected<void, std::string> controller::advance(std::uint64_t now_ns) {
   }
   follow_ports();
   if (mirror_.is_synchronised()) {
+    confirm_wiring();
     if (now_ns >= slots_.inherited_until_ns() || now_ns < paused_until_ns_)
       mirror_.end_inherited();
     if (now_ns >= retry_at_ns_)

@@ -63,6 +63,7 @@ public:
 private:
   void follow(const message& heard, std::uint64_t now_ns);
   void follow_ports();
+  void confirm_wiring();
   /// Empty if the switch can be an offload now.
   [[nodiscard]] std::string why_no_offload() const;
 
@@ -71,6 +72,9 @@ private:
   std::optional<session> session_;
   table_mirror mirror_;
   std::map<port_id, switch_port> ports_;
+  /// Of `ports_`; and the mirror's changes() when this session had been sent their wiring.
+  std::uint64_t ports_version_ = 0;
+  std::optional<std::uint64_t> wiring_sent_;
   layout layout_;
   std::map<port_id, std::array<table_mirror::entry, 2>> wiring_;
   std::optional<offload_tables> tables_;

@@ -168,6 +168,21 @@ TEST_CASE("a switch with one table is wired, and offloads nothing") {
   CHECK(edge.tested.status().problem == "the switch has no port c");
 }
 
+TEST_CASE("a port that takes another's id is not wired until the switch has confirmed that") {
+  model_switch model;
+  edge_process edge{model};
+  CHECK(edge.slots.await_wiring({}));
+  edge.slots.add_port(1, {"c", 7, 1500});
+  REQUIRE(edge.tested.advance(edge.now_ns));
+  REQUIRE(edge.tested.advance(edge.now_ns));
+  CHECK_FALSE(edge.slots.await_wiring({}));
+  edge.connect(); // the changes were lost with the session
+  REQUIRE(edge.tested.advance(edge.now_ns));
+  CHECK_FALSE(edge.slots.await_wiring({}));
+  edge.run(200);
+  CHECK(edge.slots.await_wiring({}));
+}
+
 TEST_CASE("an action is refused if a packet could be too long for it") {
   model_switch model;
   edge_process edge{model};

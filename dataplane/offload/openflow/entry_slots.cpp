@@ -180,29 +180,49 @@ void entry_slots::allow(bool entries, bool tunnels) noexcept {
   allows_tunnels_ = tunnels;
 }
 
+void entry_slots::note_new_ports() {
+  if (ports_version_++ == wired_version_)
+    unwired_since_ = std::chrono::steady_clock::now();
+  wake();
+}
+
 void entry_slots::add_port(port_id port, switch_port described) {
   mtus_[port] = described.mtu;
   const std::lock_guard lock{ports_mutex_};
-  ports_[port] = std::move(described);
-  has_new_ports_ = true;
-  wake();
+  if (auto& known = ports_[port]; known != described) {
+    known = std::move(described);
+    note_new_ports();
+  }
 }
 
 void entry_slots::remove_port(port_id port) {
   mtus_[port] = 0;
   lacks_link_[port] = false;
   const std::lock_guard lock{ports_mutex_};
-  has_new_ports_ = ports_.erase(port) > 0 || has_new_ports_;
-  wake();
+  if (ports_.erase(port) > 0)
+    note_new_ports();
+}
+
+bool entry_slots::await_wiring(std::chrono::milliseconds timeout) {
+  std::unique_lock lock{ports_mutex_};
+  return wired_.wait_until(lock, unwired_since_ + timeout, [this] { return wired_version_ == ports_version_; });
 }
 
 std::optional<bool> entry_slots::has_link(port_id port) const noexcept {
   return mtus_[port] != 0 ? std::optional{!lacks_link_[port]} : std::nullopt;
 }
 
-std::optional<std::map<port_id, switch_port>> entry_slots::take_ports() {
+std::uint64_t entry_slots::read_ports(std::uint64_t known, std::map<port_id, switch_port>& to) {
   const std::lock_guard lock{ports_mutex_};
-  return std::exchange(has_new_ports_, false) ? std::optional{ports_} : std::nullopt;
+  if (known != ports_version_)
+    to = ports_;
+  return ports_version_;
+}
+
+void entry_slots::confirm_wiring(std::uint64_t version) {
+  const std::lock_guard lock{ports_mutex_};
+  wired_version_ = version;
+  wired_.notify_all();
 }
 
 } // namespace glocal::dataplane::openflow

@@ -10,6 +10,8 @@
 #include "dataplane/offload/offload.hpp"
 
 #include <atomic>
+#include <chrono>
+#include <condition_variable>
 #include <functional>
 #include <map>
 #include <mutex>
@@ -66,12 +68,17 @@ public:
   // The agent's half.
   void add_port(port_id port, switch_port described);
   void remove_port(port_id port);
+  /// Whether the switch has confirmed the wiring of the ports as they are now. Until then a port's tag may lead to the
+  /// one that had its id before. Waits for that, but no longer than `timeout` after the first change that is
+  /// unconfirmed.
+  [[nodiscard]] bool await_wiring(std::chrono::milliseconds timeout);
   /// As the switch has last told; nothing for a port that is not the switch's.
   [[nodiscard]] std::optional<bool> has_link(port_id port) const noexcept;
 
   // The session's half.
-  /// The ports, if they have changed since the last call.
-  [[nodiscard]] std::optional<std::map<port_id, switch_port>> take_ports();
+  /// Copies the ports into `to`, unless they are still those of version `known`. @return their version; 0 at first.
+  [[nodiscard]] std::uint64_t read_ports(std::uint64_t known, std::map<port_id, switch_port>& to);
+  void confirm_wiring(std::uint64_t version);
   void note_link(port_id port, bool is_up) noexcept { lacks_link_[port] = !is_up; }
   /// Whether lcores may put() entries, and those into or out of a tunnel.
   void allow(bool entries, bool tunnels) noexcept;
@@ -107,6 +114,8 @@ private:
   [[nodiscard]] bool write(handle at, const offload_entry& entry, stamp made) noexcept;
   void note_change(handle at) noexcept;
   void wake() noexcept;
+  /// REQUIRES: `ports_mutex_` is held.
+  void note_new_ports();
 
   const std::uint16_t longest_packet_;
   const std::uint64_t seed_;
@@ -122,9 +131,12 @@ private:
   /// 0 for a port that is not the switch's.
   std::array<std::atomic<std::uint16_t>, max_ports> mtus_{};
   std::array<std::atomic<bool>, max_ports> lacks_link_{};
+  /// Guards what follows.
   std::mutex ports_mutex_;
+  std::condition_variable wired_;
   std::map<port_id, switch_port> ports_;
-  bool has_new_ports_ = false;
+  std::uint64_t ports_version_ = 0, wired_version_ = 0;
+  std::chrono::steady_clock::time_point unwired_since_;
 };
 
 } // namespace glocal::dataplane::openflow

@@ -87,8 +87,7 @@ void table_mirror::send_deletion(std::uint64_t cookie) {
 }
 
 void table_mirror::note_sent(transaction xid, std::uint64_t cookie) {
-  unconfirmed_.push_back({xid, cookie});
-  ++changes_;
+  unconfirmed_.push_back({xid, cookie, changes_++});
   if (++unfenced_ >= changes_per_barrier)
     fence();
 }
@@ -98,7 +97,7 @@ void table_mirror::fence() {
     return;
   const auto xid = session_->next_request_id();
   write_barrier(session_->output(), xid);
-  unconfirmed_.push_back({xid, 0});
+  unconfirmed_.push_back({xid, 0, changes_});
 }
 
 void table_mirror::request_list() {

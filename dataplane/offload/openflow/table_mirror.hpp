@@ -88,6 +88,10 @@ public:
   /// Changes that are not confirmed yet; and all that were ever sent.
   [[nodiscard]] std::size_t unconfirmed() const noexcept { return unconfirmed_.size(); }
   [[nodiscard]] std::uint64_t changes() const noexcept { return changes_; }
+  /// Whether the first `count` of changes() are confirmed, or were of a former session.
+  [[nodiscard]] bool has_confirmed(std::uint64_t count) const noexcept {
+    return unconfirmed_.empty() || unconfirmed_.front().sent_before >= count;
+  }
 
   /// Whether the switch has entries of the edge's former process.
   [[nodiscard]] bool has_inherited() const noexcept { return !inherited_.empty(); }
@@ -116,6 +120,7 @@ private:
     transaction xid = 0;
     /// 0 for a barrier or a deletion.
     std::uint64_t cookie = 0;
+    std::uint64_t sent_before = 0;
   };
 
   void write(std::uint64_t cookie, row& changed);
