@@ -1,5 +1,6 @@
 #include "node/launcher/private_switch.hpp"
 
+#include "base/log.hpp"
 #include "base/os/descriptor.hpp"
 #include "dataplane/offload/openflow/layout.hpp"
 #include "dataplane/overlay/encapsulation.hpp"
@@ -58,10 +59,10 @@ expected<std::vector<topology_step>, std::string> plan_private_switches(const cl
       out.push_back({"the switch of " + edge.name, edge.name, std::move(argv), std::move(input)});
     };
     const auto start = [&](std::vector<std::string> argv, const std::string& name) {
-      const auto stem = run + "/" + of.bridge + "." + name;
+      const auto stem = fmt::format("{}/{}.{}", run, of.bridge, name);
       argv.insert(argv.begin(), {"env", "OVS_RUNDIR=" + run, "OVS_SYSCONFDIR=" + run});
       argv.insert(argv.end(), {"--detach", "--no-chdir", "--pidfile=" + stem + ".pid", "--unixctl=" + stem + ".ctl",
-                               "-vconsole:off", "-vsyslog:off", "--log-file=" + files + "." + name + ".log"});
+                               "-vconsole:off", "-vsyslog:off", fmt::format("--log-file={}.{}.log", files, name)});
       add(std::move(argv));
     };
     add({"mkdir", "-p", run});

@@ -61,6 +61,10 @@ def vsctl(*words):
     sh("ovs-vsctl", "--timeout=60", *words)
 
 
+def entries(*which):
+    return sh("ovs-ofctl", "-O", "OpenFlow13", "dump-flows", "hw", *which).stdout
+
+
 def cable(one, other, mtu=1500):
     """Each end is a namespace and a device."""
     sh("ip", "link", "add", one[1], "netns", one[0], "mtu", str(mtu), "type", "veth", "peer", other[1], "netns", other[0], "mtu", str(mtu))
@@ -137,7 +141,7 @@ class OpenFlowSwitch(unittest.TestCase):
         self.holds(lambda: is_ready(self.directory, "west"), "the edge is ready")
 
     def holds(self, condition, claim):
-        self.assertTrue(eventually(condition), f"{claim}\n{self.west.said()}\n{sh('ovs-ofctl', '-O', 'OpenFlow13', 'dump-flows', 'hw').stdout}")
+        self.assertTrue(eventually(condition), f"{claim}\n{self.west.said()}\n{entries()}")
 
     def offload(self):
         return api(self.directory, "west", "status")["edge"]["offload"]
@@ -156,7 +160,7 @@ class OpenFlowSwitch(unittest.TestCase):
     @staticmethod
     def carried(source):
         """By the switch's counters, the packets of each of its entries for flows from that server."""
-        shown = sh("ovs-ofctl", "-O", "OpenFlow13", "dump-flows", "hw", f"table=1,tcp,nw_src={source}").stdout
+        shown = entries(f"table=1,tcp,nw_src={source}")
         return {cookie: int(count) for cookie, count in re.findall(r"cookie=(\w+).*n_packets=(\d+)", shown)}
 
     def await_carried(self, source, hops):
@@ -191,7 +195,7 @@ class OpenFlowSwitch(unittest.TestCase):
             self.use_certificate("east", controller)
             self.start_west(f"{session}: 127.0.0.1:6653, tls: on")
             self.await_problem("the peer's certificate is for east.racks")
-            self.assertNotIn("cookie", sh("ovs-ofctl", "-O", "OpenFlow13", "dump-flows", "hw").stdout)
+            self.assertNotIn("cookie", entries())
             self.use_certificate("west.switch", controller)
             self.holds(lambda: self.offload()["switch"]["overlay"], f"with '{session}' the session opens")
         self.download(BLUE)
@@ -232,7 +236,7 @@ class OpenFlowSwitch(unittest.TestCase):
             self.await_carried(GREEN, 2)
             self.relay.mode = mode
             self.await_problem(problem)
-            self.holds(lambda: "hard_timeout" not in sh("ovs-ofctl", "-O", "OpenFlow13", "dump-flows", "hw").stdout, "its gates time out")
+            self.holds(lambda: "hard_timeout" not in entries(), "its gates time out")
             self.await_arrivals(BLUE)
             self.await_arrivals(GREEN)
             self.relay.mode = "faithful"
@@ -241,4 +245,4 @@ class OpenFlowSwitch(unittest.TestCase):
 
 if __name__ == "__main__":
     enter(__file__, needs="ovsdb-server")
-    unittest.main(verbosity=2)
+    unittest.main(verbosity=2, warnings="ignore")

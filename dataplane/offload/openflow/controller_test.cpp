@@ -245,7 +245,7 @@ TEST_CASE("whatever happens to session and switch, it ends with the flows that h
     in_switch.insert(port);
   CHECK(in_switch == live);
   CHECK(model.rows.at(foreign).cookie == 42);
-  CHECK(rows_in(model, 0) == 3 * 3);
+  CHECK(rows_in(model, 0) == 9); // two of wiring and a gate for each port
   edge.tested.withdraw();
   REQUIRE(edge.tested.receive(model.answer(edge.tested.take_output()), edge.now_ns));
   CHECK(model.rows.size() == 1);
