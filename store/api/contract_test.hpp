@@ -237,22 +237,26 @@ inline void check_store_contract(contract_fixture& fixture) {
     CHECK(probe.scan(table::instances, "a/", 10, "\xff\xff").error() == store_error::invalid);
   }
 
+  // An idle store on real time may still have a watch's events on their way.
+  const auto await_rows = [&](const contract_copy& copy, const rows& expected) {
+    fixture.await([&] { return copy.rows == expected && copy.last_mark() == watch_event::kind::live; });
+    CHECK(copy.rows == expected);
+  };
+
   SECTION("a watch delivers what there is, then live, then each change in order") {
     REQUIRE(probe.execute(batch{put_op{table::digests, "fw", "1"}, put_op{table::digests, "opt", "1"},
                                 put_op{table::paths, "fw", "other table"}}));
     contract_copy copy;
     const auto id = fixture.subject().watch(table::digests, "", [&](const watch_event& event) { copy.apply(event); });
     CHECK(copy.log.empty());
-    fixture.run_until_idle();
-    CHECK(copy.rows == rows{{"fw", "1"}, {"opt", "1"}});
+    await_rows(copy, {{"fw", "1"}, {"opt", "1"}});
     REQUIRE(copy.log.size() == 3);
     CHECK(copy.log.back().what == watch_event::kind::live);
 
     for (int i = 2; i < 20; ++i)
       REQUIRE(probe.execute(put_op{table::digests, "fw", std::to_string(i)})->ok());
     REQUIRE(probe.execute(erase_op{table::digests, "opt", {}})->ok());
-    fixture.run_until_idle();
-    CHECK(copy.rows == rows{{"fw", "19"}});
+    await_rows(copy, {{"fw", "19"}});
     std::vector<std::string> values;
     for (const auto& event : copy.log)
       if (event.what == watch_event::kind::put && event.entry.key == "fw")
@@ -275,6 +279,7 @@ inline void check_store_contract(contract_fixture& fixture) {
     REQUIRE(probe.execute(batch{put_op{table::paths, "a1", "1"}, put_op{table::paths, "b1", "1"},
                                 put_if_absent_op{table::paths, "a1", "2"},
                                 compare_and_set_op{table::paths, "a1", "3", 999999}}));
+    await_rows(copy, {{"a1", "1"}});
     fixture.run_until_idle();
     CHECK(copy.rows == rows{{"a1", "1"}});
     CHECK(copy.count(watch_event::kind::put) == 1);
@@ -287,7 +292,7 @@ inline void check_store_contract(contract_fixture& fixture) {
       ++calls;
       fixture.subject().unwatch(id);
     });
-    fixture.run_until_idle();
+    fixture.await([&] { return calls > 0; });
     REQUIRE(probe.execute(put_op{table::paths, "p", "1"})->ok());
     fixture.run_until_idle();
     CHECK(calls == 1);
@@ -299,8 +304,7 @@ inline void check_store_contract(contract_fixture& fixture) {
     fixture.run_until_idle();
     REQUIRE(probe.execute(batch{put_op{table::status, "fw/1", "a"}, put_op{table::status, "fw/1", "b"},
                                 put_op{table::status, "fw/2", "c"}}));
-    fixture.run_until_idle();
-    CHECK(copy.rows == rows{{"fw/1", "b"}, {"fw/2", "c"}});
+    await_rows(copy, {{"fw/1", "b"}, {"fw/2", "c"}});
   }
 
   SECTION("nothing hangs on a lease that was not granted") {
@@ -327,8 +331,8 @@ inline void check_store_contract(contract_fixture& fixture) {
     CHECK(copy.rows.size() == 21);
     CHECK(probe.value(table::instances, "i3") == "v");
     fixture.advance(6s);
-    CHECK(copy.rows == rows{{"stays", "v"}});
     CHECK(probe.value(table::instances, "i3").empty());
+    await_rows(copy, {{"stays", "v"}});
     CHECK(probe.renew(7) == store_error::no_such_lease);
     CHECK(probe.execute(put_op{table::instances, "i3", "v", 7})->code == op_code::no_such_lease);
     REQUIRE_FALSE(probe.grant(7, 10s));
