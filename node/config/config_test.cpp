@@ -191,12 +191,17 @@ TEST_CASE("device names are deterministic, distinct and fit the kernel") {
   CHECK(attachment_interface(*longest, "east", "internet") == "eth1");
 }
 
+TEST_CASE("values with commas between them are told to become a list") {
+  check({{"ports", "[80, 8000-8080]", "'http,https'", {{"29:69", "several values need brackets", "[a, b]"}}}});
+}
+
 TEST_CASE("what is no YAML is reported where the parser stopped") {
   check({
       {"an open bracket", "[north, south]\n", "[north, south\n", {{"6:8", "not YAML", "brackets"}}},
       {"a tab as indentation", "  mtu: 1700", "\tmtu: 1700", {{"4:1", "not YAML: a tab in the indentation", "spaces"}}},
       {"a no-break space", "cluster: lab", "cluster:\u00a0lab", {{"1:9", "no-break space", "ordinary space"}}},
       {"a code fence", "cluster: lab", "```yaml\ncluster: lab", {{"1:1", "code fence", "remove the lines"}}},
+      {"an alias without its anchor", "[north, south]", "*routers", {{"5:12", "anchor is not defined", "'&NAME'"}}},
       {"two documents", "nodes:", "---\nnodes:", {{"7:1", "second document", "remove the '---'"}}},
       {"an alias inside its own anchor",
        "[north, south]",

@@ -185,7 +185,9 @@ template <class T>
   description.words = element.description.words + ", or a list";
   return {std::move(description),
           [one = element.read, many = list.read](const yaml_field& in, std::vector<T>& out) {
-            if (in.is_scalar())
+            if (in.is_scalar() && in.value.text.find(',') != std::string::npos)
+              in.error("several values need brackets", "write a list, such as [a, b]");
+            else if (in.is_scalar())
               one(in, out.emplace_back());
             else
               many(in, out);

@@ -286,7 +286,9 @@ expected<yaml_tree, diagnostic> parse_yaml(std::string_view text, const std::str
   } catch (const YAML::Exception& failure) {
     return unexpected{
         with_cause({file, from_one(failure.mark.line), from_one(failure.mark.column), "not YAML: " + failure.msg,
-                    "check indentation, brackets and quotes just before this place"},
+                    failure.msg.starts_with(YAML::ErrorMsg::UNKNOWN_ANCHOR)
+                        ? "'*NAME' needs a '&NAME' further up; check its spelling"
+                        : "check indentation, brackets and quotes just before this place"},
                    text)};
   }
   return builder.take();
