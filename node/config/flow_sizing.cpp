@@ -2,13 +2,14 @@
 
 #include <algorithm>
 #include <bit>
+#include <set>
 
 namespace glocal::node {
 
 flow_settings sized_flow_settings(const cluster_config& config, const node_config& self, machine_size machine) {
-  // A flow takes about 700 bytes in the switch, the flow file and the actors. The table gets a 32nd of the node's
+  // A flow takes about 780 bytes in the switch, the flow file and the actors. The table gets a 32nd of the node's
   // memory, because it takes that at start and the VNFs need theirs. A larger one than the bound slows restarts down.
-  constexpr std::uint64_t flow_bytes = 700, memory_parts = 32, most_flows = 1u << 21;
+  constexpr std::uint64_t flow_bytes = 780, memory_parts = 32, most_flows = 1u << 21;
   // A new flow costs about 30 us of processor time, so one tenant can take three quarters of it. More processors than
   // the bound do not help one switch agent.
   constexpr std::uint32_t port_rate = 10'000, tenant_rate = 25'000;
@@ -32,6 +33,19 @@ flow_settings sized_flow_settings(const cluster_config& config, const node_confi
   if (!out.states_tenant_rate)
     out.new_flows_per_tenant = std::max(out.new_flows_per_tenant, processors * tenant_rate);
   return out;
+}
+
+std::chrono::milliseconds least_probe_period(const cluster_config& config, const node_config& self,
+                                             std::size_t processors) {
+  // A probe and its answer wake two lcores and cost some 40 us, so these take a tenth of a processor.
+  constexpr std::size_t probes_per_s = 2500;
+  if (self.uses_real_devices())
+    return {};
+  std::set<std::string_view> probed;
+  for (const auto& instance : config.instances)
+    probed.insert(instance.node);
+  const auto probes = config.nodes_with(role::edge).size() * probed.size();
+  return std::chrono::milliseconds{probes * 1000 / (probes_per_s * std::max<std::size_t>(processors, 1))};
 }
 
 } // namespace glocal::node

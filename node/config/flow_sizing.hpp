@@ -1,11 +1,13 @@
 #pragma once
-// The flow table's capacity and the policers' rates, where the cluster file leaves them to the node.
+// What a node fits to its machine: the flow table's capacity and the policers' rates, where the cluster file leaves
+// them to it, and the pace of a lab's link probes.
 //
 // Invariants: what the file states is kept, and nothing gets less than the defaults of flow_settings.
-// Threading: a pure function.
+// Threading: pure functions.
 
 #include "node/config/config.hpp"
 
+#include <chrono>
 #include <cstdint>
 
 namespace glocal::node {
@@ -20,5 +22,10 @@ struct machine_size {
 /// nodes if `glocal up` makes its devices. The processors of a `cpu_set` are its own.
 [[nodiscard]] flow_settings sized_flow_settings(const cluster_config& config, const node_config& self,
                                                 machine_size machine);
+
+/// Each edge probes every edge that has instances. That is little for a machine of its own, but a lab's one machine
+/// sends all of these probes: with 100 such edges 50,000 a second. Zero on real machines.
+[[nodiscard]] std::chrono::milliseconds least_probe_period(const cluster_config& config, const node_config& self,
+                                                           std::size_t processors);
 
 } // namespace glocal::node

@@ -6,8 +6,7 @@ using namespace glocal::node;
 
 namespace {
 
-/// Of an edge beside a store node.
-flow_settings sized_for(machine_size machine, const std::string& port, const std::string& flow = "") {
+cluster_config edge_beside_store(const std::string& port, const std::string& flow = "") {
   const auto config = load_cluster(flow + R"(cluster: lab
 management: 10.255.0.0/24
 underlay: {routers: [core]}
@@ -20,7 +19,12 @@ nodes:
                                        port + "}\n",
                                    "lab.yaml");
   REQUIRE(config);
-  return sized_flow_settings(*config, *config->find_node("edge"), machine);
+  return *config;
+}
+
+flow_settings sized_for(machine_size machine, const std::string& port, const std::string& flow = "") {
+  const auto config = edge_beside_store(port, flow);
+  return sized_flow_settings(config, *config.find_node("edge"), machine);
 }
 
 } // namespace
@@ -36,6 +40,9 @@ TEST_CASE("capacity and policers fit the node's share of its machine, unless the
   CHECK(in_lab.capacity == 1u << 19);
   CHECK(in_lab.new_flows_per_port == 40'000);
 
+  // A million flows of 780 bytes are more than a 32nd of it.
+  CHECK(sized_for({std::uint64_t{24} << 30, 8}, "interface: eth0").capacity == 1u << 19);
+
   const auto small = sized_for({std::uint64_t{1} << 30, 1}, "router: core");
   CHECK(small.capacity == 65'536);
   CHECK(small.new_flows_per_port == 20'000);
@@ -44,4 +51,20 @@ TEST_CASE("capacity and policers fit the node's share of its machine, unless the
   CHECK(stated.capacity == 65'536);
   CHECK(stated.new_flows_per_port == 0);
   CHECK(stated.new_flows_per_tenant == 200'000);
+}
+
+TEST_CASE("only a large lab probes its links less often") {
+  using namespace std::chrono_literals;
+  const auto period = [](const std::string& port, std::size_t edges, std::size_t with_instances) {
+    auto config = edge_beside_store(port);
+    const auto edge = *config.find_node("edge");
+    config.nodes.insert(config.nodes.end(), edges - 1, edge);
+    for (std::size_t i = 0; i < 8 * with_instances; ++i)
+      config.instances.emplace_back().node = "edge-" + std::to_string(i % with_instances);
+    return least_probe_period(config, edge, 2);
+  };
+  CHECK(period("router: core", 100, 100) == 2s);
+  CHECK(period("router: core", 100, 2) < 100ms);
+  CHECK(period("router: core", 20, 20) < 100ms);
+  CHECK(period("interface: eth0", 100, 100) == 0ms);
 }

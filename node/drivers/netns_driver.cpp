@@ -1,5 +1,6 @@
 #include "node/drivers/netns_driver.hpp"
 
+#include "base/os/shared_turn.hpp"
 #include "dataplane/southbound/tag_mac.hpp"
 #include "node/drivers/function_log.hpp"
 #include "node/drivers/function_variables.hpp"
@@ -398,8 +399,9 @@ vnf_arm arm_addresses(const ip_prefix& range, std::uint32_t index, bool out) {
           arm_mac(index, out, /*vnf=*/true)};
 }
 
-netns_driver::netns_driver(std::filesystem::path records, std::shared_ptr<const function_sandboxes> sandboxes)
-    : records_{std::move(records)}, sandboxes_{std::move(sandboxes)} {}
+netns_driver::netns_driver(std::filesystem::path records, std::shared_ptr<const function_sandboxes> sandboxes,
+                           std::filesystem::path turn_file)
+    : records_{std::move(records)}, sandboxes_{std::move(sandboxes)}, turn_file_{std::move(turn_file)} {}
 
 std::filesystem::path netns_driver::log_of(const instance_spec& spec) const {
   return spec.log.empty() ? records_ / (spec.name + ".log") : spec.log;
@@ -455,6 +457,7 @@ expected<started_instance, driver_error> netns_driver::start(const instance_spec
   building_turns_.acquire();
   const auto release = [](auto* turns) { turns->release(); };
   std::unique_ptr<decltype(building_turns_), decltype(release)> turn{&building_turns_, release};
+  auto machine_turn = take_shared_turn(turn_file_, machine_turns);
   const auto root = create_namespace(name, spec.index);
   if (!root)
     return undo(driver_error::kind::host, root.error());
@@ -476,6 +479,7 @@ expected<started_instance, driver_error> netns_driver::start(const instance_spec
   mine.sandbox.init = *init;
   if (!write_record(path, mine))
     return undo(driver_error::kind::host, write_failure(path));
+  machine_turn.reset();
   turn.reset();
   const auto log = log_of(spec);
   if (const auto done = run_setup(*sandboxes_, mine.sandbox, spec, log); !done)

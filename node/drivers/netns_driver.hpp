@@ -34,8 +34,10 @@ namespace glocal::node {
 class netns_driver final : public vnf_backend {
 public:
   /// @param records directory for ownership records; created (0700) if absent. One driver per directory.
+  /// @param turn_file by which the edges of one machine take turns to build instances; empty: none.
   explicit netns_driver(std::filesystem::path records,
-                        std::shared_ptr<const function_sandboxes> sandboxes = std::make_shared<function_sandboxes>());
+                        std::shared_ptr<const function_sandboxes> sandboxes = std::make_shared<function_sandboxes>(),
+                        std::filesystem::path turn_file = {});
 
   /// Makes the instance, runs its setup and returns its arms, up and ready for traffic.
   [[nodiscard]] expected<started_instance, driver_error> start(const instance_spec& spec) override;
@@ -66,6 +68,9 @@ private:
   /// Making namespaces and a sandbox takes 0.1 s of a core, which an edge has few of to spare. No command of a class
   /// runs in such a turn, so none can hold up another class.
   std::counting_semaphore<> building_turns_{4};
+  /// Of all edges of a machine together: a hundred that each build four would all run into their time-outs.
+  static constexpr int machine_turns = 16;
+  std::filesystem::path turn_file_;
 };
 
 /// The namespace of an instance: `vnf-fw-1`, and `vnf-fw-1.2` after two moves.

@@ -72,7 +72,7 @@ actors::started_vnf ports_of(const started_instance& arms, const instance_spec& 
 std::map<std::string, std::shared_ptr<vnf_backend>>
 make_backends(const std::filesystem::path& records, const std::shared_ptr<host_filter>& filter,
               const std::shared_ptr<const function_sandboxes>& sandboxes, const std::shared_ptr<image_store>& images) {
-  const auto namespaces = std::make_shared<netns_driver>(records, sandboxes);
+  const auto namespaces = std::make_shared<netns_driver>(records, sandboxes, records.parent_path() / "building.lock");
   return {{"netns", namespaces},
           {"process", namespaces},
           {"container", std::make_shared<image_driver>(namespaces, images, launch_container)},
