@@ -23,15 +23,15 @@ constexpr reverse reverse_of(const alphabet& digits) {
 constexpr reverse plain_values = reverse_of(plain), url_values = reverse_of(for_urls);
 
 std::string encode(std::string_view in, const alphabet& digits) {
-  std::string out;
-  out.reserve((in.size() + 2) / 3 * 4);
+  std::string out((in.size() * 4 + 2) / 3, '\0');
+  auto* next = out.data();
   for (std::size_t i = 0; i < in.size(); i += 3) {
     std::uint32_t group = 0;
     const auto have = std::min<std::size_t>(3, in.size() - i);
     for (std::size_t k = 0; k < 3; ++k)
       group = group << 8 | (k < have ? static_cast<unsigned char>(in[i + k]) : 0u);
     for (std::size_t k = 0; k <= have; ++k)
-      out += digits[group >> (18 - 6 * k) & 63];
+      *next++ = digits[group >> (18 - 6 * k) & 63];
   }
   return out;
 }
@@ -39,8 +39,8 @@ std::string encode(std::string_view in, const alphabet& digits) {
 std::optional<std::string> decode(std::string_view in, const reverse& values) {
   if (in.size() % 4 == 1)
     return std::nullopt;
-  std::string out;
-  out.reserve(in.size() / 4 * 3 + 2);
+  std::string out(in.size() * 3 / 4, '\0');
+  auto* next = out.data();
   std::uint32_t group = 0;
   unsigned bits = 0;
   for (const char c : in) {
@@ -49,7 +49,7 @@ std::optional<std::string> decode(std::string_view in, const reverse& values) {
       return std::nullopt;
     group = group << 6 | static_cast<std::uint32_t>(value);
     if ((bits += 6) >= 8)
-      out += static_cast<char>(group >> (bits -= 8) & 0xff);
+      *next++ = static_cast<char>(group >> (bits -= 8) & 0xff);
   }
   // Bits beyond the last byte must be zero (section 3.5), else several texts would be the same bytes.
   if ((group & ((1u << bits) - 1)) != 0)

@@ -50,14 +50,40 @@ expected<interface_address, address_error> parse_with_length(std::string_view te
   return interface_address{*address, static_cast<std::uint8_t>(length)};
 }
 
-std::string endpoint_text(const ip_address& address, std::uint16_t port, bool has_port) {
-  auto host = to_string(address);
-  if (!has_port)
-    return host;
-  if (!address.is_v4())
-    host = "[" + host + "]";
-  return host + ":" + std::to_string(port);
-}
+/// Text that is written in place, because a node that searches its flows makes a million tuples a second of it.
+class address_writer {
+public:
+  address_writer& add(std::string_view text) {
+    size_ += text.copy(text_.data() + size_, text.size());
+    return *this;
+  }
+  address_writer& add(const ip_address& address) {
+    if (address.is_v4()) {
+      for (std::size_t i = 0; i < 4; ++i)
+        add(i == 0 ? "" : ".").add_number(address.octets[i]);
+      return *this;
+    }
+    char text[max_address_text];
+    return add(inet_ntop(AF_INET6, address.octets.data(), text, sizeof text));
+  }
+  address_writer& add_endpoint(const ip_address& address, std::uint16_t port, bool has_port) {
+    if (!has_port)
+      return add(address);
+    return (address.is_v4() ? add(address) : add("[").add(address).add("]")).add(":").add_number(port);
+  }
+  [[nodiscard]] std::string text() const { return {text_.data(), size_}; }
+
+private:
+  address_writer& add_number(unsigned number) {
+    size_ = static_cast<std::size_t>(std::to_chars(text_.data() + size_, text_.data() + text_.size(), number).ptr -
+                                     text_.data());
+    return *this;
+  }
+
+  /// A tuple has two addresses, and 25 other characters at most.
+  std::array<char, 2 * max_address_text + 32> text_{};
+  std::size_t size_ = 0;
+};
 
 bool parse_endpoint(std::string_view text, ip_address& address, std::uint16_t& port) {
   std::string_view host = text;
@@ -177,9 +203,7 @@ expected<mac_address, address_error> parse_mac(std::string_view text) {
 }
 
 std::string to_string(const ip_address& address) {
-  char text[max_address_text];
-  inet_ntop(address.is_v4() ? AF_INET : AF_INET6, address.octets.data(), text, sizeof text);
-  return text;
+  return address_writer{}.add(address).text();
 }
 
 std::string to_string(const ip_prefix& prefix) {
@@ -199,8 +223,9 @@ std::string to_string(const mac_address& address) {
 
 std::string to_string(const five_tuple& tuple) {
   const bool has_ports = tuple.source_port != 0 || tuple.destination_port != 0;
-  return protocol_name(tuple.protocol) + " " + endpoint_text(tuple.source, tuple.source_port, has_ports) + " > " +
-         endpoint_text(tuple.destination, tuple.destination_port, has_ports);
+  address_writer out;
+  out.add(protocol_name(tuple.protocol)).add(" ").add_endpoint(tuple.source, tuple.source_port, has_ports);
+  return out.add(" > ").add_endpoint(tuple.destination, tuple.destination_port, has_ports).text();
 }
 
 expected<five_tuple, address_error> parse_five_tuple(std::string_view text) {

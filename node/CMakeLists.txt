@@ -38,7 +38,9 @@ glocal_library(glocal_http
   LINKS glocal_api_socket glocal_credentials nlohmann_json::nlohmann_json PkgConfig::HTTPLIB)
 
 glocal_folder(glocal_telemetry telemetry CAF LINKS glocal_config glocal_dpdk glocal_actors_edge nlohmann_json::nlohmann_json)
-glocal_folder(glocal_api api CAF LINKS glocal_faults glocal_telemetry glocal_http glocal_catalogue glocal_edge_node glocal_radius glocal_router glocal_actors_lisp)
+glocal_folder(glocal_flow_listing flows LINKS glocal_http glocal_model glocal_store_api)
+glocal_test(flow_listing_test FOLDERS flows LINKS glocal_flow_listing)
+glocal_folder(glocal_api api CAF LINKS glocal_faults glocal_flow_listing glocal_telemetry glocal_http glocal_catalogue glocal_edge_node glocal_radius glocal_router glocal_actors_lisp)
 glocal_fuzzer(store_requests_fuzz SOURCES api/store_requests_fuzz.cpp LINKS glocal_api)
 
 add_subdirectory(daemon)

@@ -6,6 +6,7 @@
 #include "actors/store/shared/names.hpp"
 #include "base/log.hpp"
 #include "node/api/actor_trace.hpp"
+#include "node/api/flow_api.hpp"
 #include "node/api/lisp_api.hpp"
 #include "node/api/store_api.hpp"
 #include "node/api/store_caller.hpp"
@@ -20,7 +21,6 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
-#include <charconv>
 #include <stdexcept>
 
 namespace glocal::node {
@@ -35,7 +35,6 @@ constexpr auto mapping_write_time = 5s;
 constexpr auto stats_timeout = 1s;
 /// How long a busy actor may keep the status waiting.
 constexpr auto refresh_patience = 250ms;
-constexpr std::size_t most_tenants_asked = 1000;
 
 runtime::transport_stats peer_stats(caf::actor_system& system, const runtime::transport& transport) {
   runtime::transport_stats stats;
@@ -44,61 +43,6 @@ runtime::transport_stats peer_stats(caf::actor_system& system, const runtime::tr
   self->request(transport.router, stats_timeout, runtime::stats_atom_v)
       .receive([&](runtime::transport_stats& answer) { stats = std::move(answer); }, [](const caf::error&) {});
   return stats;
-}
-
-json flows_json(const std::vector<store::entry>& entries) {
-  json flows = json::array();
-  for (const auto& entry : entries)
-    if (const auto flow = model::decode<model::flow_record>(entry.value))
-      flows.push_back({{"tuple", to_string(flow->forward)},
-                       {"tenant", flow->tenant},
-                       {"service", flow->service},
-                       {"subscriber", flow->subscriber},
-                       {"initiator", flow->initiator},
-                       {"path", model::keys::path(flow->path)},
-                       {"version", entry.version}});
-  return {{"flows", flows}};
-}
-
-json translations_json(const std::vector<store::entry>& entries) {
-  json rows = json::array();
-  for (const auto& entry : entries)
-    if (const auto made = model::decode<model::translation>(entry.value))
-      rows.push_back({{"tuple", to_string(made->translated)},
-                      {"original", made->original ? to_string(*made->original) : "unknown"},
-                      {"tenant", made->tenant},
-                      {"instance", made->instance},
-                      {"path", model::keys::path(made->path)}});
-  return {{"translations", rows}};
-}
-
-/// Of `?tuple=…&tenants=0,7`.
-api_answer look_up_flows(const store_caller& caller, dataplane::flow_projection by, api_query query) {
-  const auto tuple = parse_five_tuple(query.extract("tuple").mapped());
-  if (!tuple)
-    throw api_refusal{400, "'tuple' must look like 'tcp 10.1.0.7:51514 > 203.0.113.9:80'"};
-  const auto tenants = query.try_emplace("tenants", "0").first->second;
-  if (query.size() > 1)
-    throw api_refusal{400, "only 'tenants' can be combined with 'tuple'"};
-  store::batch operations;
-  for (const char *next = tenants.data(), *end = next + tenants.size();; ++next) {
-    model::tenant_id tenant = 0;
-    const auto [behind, failure] = std::from_chars(next, end, tenant);
-    if (failure != std::errc{} || (behind != end && *behind != ',') || operations.size() == most_tenants_asked)
-      throw api_refusal{400, "'tenants' must be a list like '0,7' of at most " + std::to_string(most_tenants_asked) +
-                                 " tenants"};
-    operations.push_back(store::get_op{store::table::flows, model::keys::flow(tenant, dataplane::project(by, *tuple))});
-    if ((next = behind) == end)
-      break;
-  }
-  auto reply = caller.execute(std::move(operations), store_manner{}.within);
-  if (!reply)
-    return answer_of(reply.error());
-  std::vector<store::entry> found;
-  for (auto& result : *reply)
-    if (result.found)
-      found.push_back(std::move(*result.found));
-  return {200, flows_json(found).dump(-1, ' ', false, json::error_handler_t::replace)};
 }
 
 json paths_json(const std::vector<store::entry>& entries) {
@@ -243,11 +187,6 @@ api_handlers make_api(caf::actor_system& system, runtime::transport transport, s
                           shared->store_is_etcd ? shared->store_register : std::string{}, records());
     };
   out.get_call = {
-      {"flows",
-       [caller, flow_key, page = page_by_page(caller, store::table::flows, flows_json)](const api_call& call) {
-         return call.query.contains("tuple") ? look_up_flows(caller, flow_key, call.query) : page(call);
-       }},
-      {"translations", page_by_page(caller, store::table::translations, translations_json)},
       {"paths", page_by_page(caller, store::table::paths, paths_json)},
       {"lisp/registrations", page_by_page(caller, store::table::mappings, registrations_json)},
       {"lisp/subscribers", page_by_page(caller, store::table::subscriptions, subscribers_json)},
@@ -268,6 +207,9 @@ api_handlers make_api(caf::actor_system& system, runtime::transport transport, s
        }},
   };
   add_store_api(out, system, *via, slot_count, rights);
+  add_flow_api(out, caller, flow_key);
+  if (shared->self.has(role::store) && !shared->store_is_etcd)
+    add_flow_search_api(out, system, caller, slot_count);
   if (shared->store_is_etcd) {
     out.get_call["store/slot"] = [](const api_call&) -> api_answer {
       throw api_refusal{409, "the store is on etcd and has no slots; back it up with 'etcdctl snapshot save'",

@@ -8,6 +8,7 @@
 #include "dataplane/southbound/capture_session.hpp"
 #include "node/api/body_fields.hpp"
 #include "node/api/packet_trace.hpp"
+#include "node/flows/flow_listing.hpp"
 #include "runtime/actor/errors.hpp"
 
 #include <caf/scoped_actor.hpp>
@@ -136,21 +137,29 @@ private:
   std::uint64_t id_ = 0;
 };
 
-dataplane::list_usage usage_wanted_by(const api_query& query, dataplane::flow_projection by) {
-  dataplane::list_usage out;
+std::vector<dataplane::list_usage> usage_wanted_by(const api_query& query, dataplane::flow_projection by) {
+  if (query.empty())
+    return {dataplane::list_usage{}};
+  std::vector<five_tuple> tuples;
+  std::uint32_t tenant = 0;
   for (const auto& [key, value] : query) {
     const auto* end = value.data() + value.size();
-    if (const auto tuple = parse_five_tuple(value); key == "tuple" && tuple)
-      out.tuple = dataplane::project(by, *tuple);
-    else if (const auto read = std::from_chars(value.data(), end, out.tenant);
-             key != "tenant" || read.ec != std::errc{} || read.ptr != end || !query.contains("tuple"))
-      throw api_refusal{400, "the query must be empty, or like tuple=tcp 10.1.0.7:51514 > 203.0.113.9:80&tenant=0"};
+    if (key == "tuple" || key == "tuples")
+      std::ranges::copy(parse_tuple_list(value), std::back_inserter(tuples));
+    else if (const auto read = std::from_chars(value.data(), end, tenant);
+             key != "tenant" || read.ec != std::errc{} || read.ptr != end || query.size() == 1)
+      throw api_refusal{400, "the query must be empty, or like tuples=tcp 10.1.0.7:51514 > 203.0.113.9:80&tenant=0"};
   }
+  std::vector<dataplane::list_usage> out;
+  out.reserve(tuples.size());
+  for (const auto& each : tuples)
+    out.push_back({.tenant = tenant, .tuple = dataplane::project(by, each)});
   return out;
 }
 
 /// Written as text: a tree of values would take ten times the memory.
-std::string usage_text(caf::actor_system& system, const caf::actor& agent, const dataplane::list_usage& which) {
+std::string usage_text(caf::actor_system& system, const caf::actor& agent,
+                       const std::vector<dataplane::list_usage>& wanted) {
   constexpr std::chrono::seconds listing_timeout{15};
   std::string out;
   caf::error failure;
@@ -165,11 +174,13 @@ std::string usage_text(caf::actor_system& system, const caf::actor& agent, const
                      flow.counts.packets[1], flow.counts.bytes[1]);
   };
   caf::scoped_actor self{system};
-  self->request(agent, listing_timeout, actors::which_usage{which}).receive(write, [&](const caf::error& error) {
-    failure = error;
-  });
-  if (failure)
-    throw api_refusal{503, "the switch agent: " + runtime::describe(failure)};
+  for (const auto& which : wanted) {
+    self->request(agent, listing_timeout, actors::which_usage{which}).receive(write, [&](const caf::error& error) {
+      failure = error;
+    });
+    if (failure)
+      throw api_refusal{503, "the switch agent: " + runtime::describe(failure)};
+  }
   return R"({"flows":[)" + out + "]}";
 }
 

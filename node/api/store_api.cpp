@@ -68,12 +68,6 @@ api_answer run_writes(const store_caller& caller, const own_rights& rights, std:
   return out;
 }
 
-expected<store::scan_page, store::store_error> read_page(const store_caller& caller, const store_scan& request) {
-  const auto within = request.manner.within;
-  return caller.ask<messages::scanned>(
-      messages::scan{request.from, request.prefix, request.continuation, request.limit, within}, within);
-}
-
 api_answer run_scan(const store_caller& caller, const store_scan& request) {
   const auto reply = read_page(caller, request);
   return reply ? answer_of(*reply, request.manner.form) : answer_of(reply.error());
@@ -146,6 +140,12 @@ void run_watch(const store_caller& caller, store_watch what, const std::shared_p
 }
 
 } // namespace
+
+expected<store::scan_page, store::store_error> read_page(const store_caller& caller, const store_scan& request) {
+  const auto within = request.manner.within;
+  return caller.ask<messages::scanned>(
+      messages::scan{request.from, request.prefix, request.continuation, request.limit, within}, within);
+}
 
 std::function<api_answer(const api_call&)> page_by_page(store_caller caller, store::table of,
                                                         nlohmann::json (*shown)(const std::vector<store::entry>&)) {

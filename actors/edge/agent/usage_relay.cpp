@@ -40,14 +40,20 @@ bool usage_relay::take(const dataplane::event& event) {
     records_.items.push_back(*usage);
     if (const auto* path = paths_.path(usage->path))
       records_.paths.try_emplace(usage->path, *path);
-  } else if (usage->listing == listing_ && answer_.items.size() < usage_of_flows::most_items)
+  } else if (usage->listing == listing_ && !questions_.empty()) {
     answer_.items.push_back(*usage);
+    if (answer_.items.size() == usage_of_flows::most_items) // the rest of a full table would take seconds
+      end_listing();
+  }
   return true;
 }
 
 void usage_relay::note_end(const dataplane::usage_listed& end) {
-  if (questions_.empty() || end.id != listing_ || ++lcores_done_ < end.lcores)
-    return;
+  if (!questions_.empty() && end.id == listing_ && ++lcores_done_ >= end.lcores)
+    end_listing();
+}
+
+void usage_relay::end_listing() {
   questions_.front().promise.deliver(std::exchange(answer_, {}));
   questions_.pop_front();
   if (!questions_.empty())

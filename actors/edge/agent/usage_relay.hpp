@@ -29,6 +29,7 @@ private:
   };
 
   void begin_listing();
+  void end_listing();
   void note_end(const dataplane::usage_listed& end);
 
   const agent_context& context_;

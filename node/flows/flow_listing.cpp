@@ -1,0 +1,109 @@
+#include "node/flows/flow_listing.hpp"
+
+#include "actors/model/codec.hpp"
+#include "actors/model/keys.hpp"
+#include "node/telemetry/object_writer.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+
+namespace glocal::node {
+namespace {
+
+template <class Value>
+std::vector<Value> parse_list(std::string_view text, expected<Value, address_error> (*parse)(std::string_view),
+                              const char* refusal) {
+  std::vector<Value> out;
+  for (std::size_t begin = 0, end = 0; end != std::string_view::npos; begin = end + 1) {
+    end = text.find(',', begin);
+    const auto value = parse(text.substr(begin, end - begin));
+    if (!value)
+      throw api_refusal{400, refusal};
+    out.push_back(*value);
+  }
+  return out;
+}
+
+} // namespace
+
+std::vector<five_tuple> parse_tuple_list(std::string_view text) {
+  return parse_list(text, parse_five_tuple,
+                    "'tuples' must look like 'tcp 10.1.0.7:51514 > 203.0.113.9:80', with commas between several");
+}
+
+flow_listing::flow_listing(store::table of, api_query& query) : of_{of} {
+  if (auto given = query.extract("contains"))
+    contained_ = std::move(given.mapped());
+  if (const auto given = query.extract("path")) {
+    path_ = model::keys::parse_path(given.mapped());
+    if (!path_)
+      throw api_refusal{400, "'path' must be a path's id of six hexadecimal digits"};
+  }
+  if (const auto given = query.extract("sources"))
+    sources_ = parse_list(given.mapped(), parse_prefix, "'sources' must be a list like '10.1.0.7,10.2.0.0/16'");
+  if (const auto given = query.extract("tuples"))
+    for (const auto& each : parse_tuple_list(given.mapped()))
+      tuples_.insert(each.canonical());
+  if (const auto given = query.extract("count")) {
+    if (given.mapped() != "by_path")
+      throw api_refusal{400, "'count' must be 'by_path'"};
+    counts_ = true;
+  }
+}
+
+bool flow_listing::selects(const five_tuple& tuple, const std::optional<five_tuple>& original,
+                           std::uint32_t path) const {
+  if (!contained_ && !path_ && sources_.empty() && tuples_.empty())
+    return true;
+  return path_ == path || std::ranges::any_of(sources_, [&](const auto& own) { return own.contains(tuple.source); }) ||
+         tuples_.contains(tuple.canonical()) || (original && tuples_.contains(original->canonical())) ||
+         (contained_ && to_string(tuple).find(*contained_) != std::string::npos);
+}
+
+bool flow_listing::take(const five_tuple& tuple, const std::optional<five_tuple>& original, std::uint32_t path) {
+  if (!selects(tuple, original, path))
+    return false;
+  if (counts_)
+    ++by_path_[path];
+  else if (rows_listed_++ > 0)
+    rows_ += ',';
+  return !counts_;
+}
+
+void flow_listing::add(std::string_view value, store::revision version) {
+  if (of_ == store::table::flows) {
+    const auto flow = model::decode<model::flow_record>(value);
+    if (!flow || !take(flow->forward, std::nullopt, flow->path))
+      return;
+    object_writer row{rows_};
+    row.add("initiator", flow->initiator);
+    row.add("path", model::keys::path(flow->path));
+    row.add("service", flow->service);
+    row.add("subscriber", flow->subscriber);
+    row.add("tenant", std::uint64_t{flow->tenant});
+    row.add("tuple", to_string(flow->forward));
+    row.add("version", version);
+  } else if (const auto made = model::decode<model::translation>(value);
+             made && take(made->translated, made->original, made->path)) {
+    object_writer row{rows_};
+    row.add("instance", made->instance);
+    row.add("original", made->original ? to_string(*made->original) : "unknown");
+    row.add("path", model::keys::path(made->path));
+    row.add("tenant", std::uint64_t{made->tenant});
+    row.add("tuple", to_string(made->translated));
+  }
+}
+
+std::string flow_listing::text(nlohmann::json besides) const {
+  if (counts_) {
+    auto& counts = besides["by_path"] = nlohmann::json::object();
+    for (const auto& [path, count] : by_path_)
+      counts[model::keys::path(path)] = count;
+    return besides.dump();
+  }
+  const auto rest = besides.empty() ? "}" : besides.dump().replace(0, 1, ",");
+  return "{\"" + std::string{store::name(of_)} + "\":[" + rows_ + ']' + rest;
+}
+
+} // namespace glocal::node
