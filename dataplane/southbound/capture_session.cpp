@@ -30,7 +30,7 @@ void capture_session::write(std::size_t lcore, const capture_note& note, byte_vi
   if (left_-- <= 0) // another lcore has taken the last
     return;
   frame = frame.first(std::min<std::size_t>(frame.size(), settings_.snap_bytes));
-  auto* copy = own.frames.data() + own.written++ % own.slots.capacity() * settings_.snap_bytes;
+  auto* copy = own.frames.get() + own.written++ % own.slots.capacity() * settings_.snap_bytes;
   std::ranges::copy(frame, copy);
   *slot = {note, {copy, frame.size()}};
   own.slots.push_next();

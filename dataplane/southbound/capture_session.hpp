@@ -13,6 +13,7 @@
 #include <chrono>
 #include <deque>
 #include <functional>
+#include <memory>
 #include <string>
 
 namespace glocal::dataplane {
@@ -93,10 +94,12 @@ private:
       byte_view frame;
     };
 
-    ring(std::size_t slot_count, std::size_t snap_bytes) : slots{slot_count}, frames(slots.capacity() * snap_bytes) {}
+    ring(std::size_t slot_count, std::size_t snap_bytes)
+        : slots{slot_count}, frames{std::make_unique_for_overwrite<std::byte[]>(slots.capacity() * snap_bytes)} {}
 
     spsc_ring<slot> slots;
-    bytes frames;
+    /// Not cleared, so that an edge which sees none of the packets touches none of this memory.
+    std::unique_ptr<std::byte[]> frames;
     std::size_t written = 0;
   };
 
