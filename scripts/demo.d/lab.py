@@ -122,7 +122,7 @@ def start_in_host(host: str, *command: object, **options: Any) -> subprocess.Pop
 
 
 def terminate_group(program: subprocess.Popen[str]) -> None:
-    """`glocal exec` passes no signal on to its command."""
+    """With the processes that it has started."""
     with contextlib.suppress(ProcessLookupError):
         os.killpg(program.pid, signal.SIGTERM)
 

@@ -177,6 +177,37 @@ except TimeoutError: print("nothing")
         self.assertIn("it has: core, dc1", self.glocal("exec", "nosuch", "--", "true", expect=6).stderr)
         self.glocal("down")
 
+    def test_exec_passes_signals_on_and_ends_as_its_command_does(self):
+        self.up()
+        for number in signal.SIGTERM, signal.SIGINT, signal.SIGHUP:
+            for handler, status in ("lambda *_: sys.exit(9)", 9), ("signal.SIG_DFL", -number):
+                program = f"import signal, sys, time; signal.signal({number}, {handler}); print(flush=True); time.sleep(60)"
+                with subprocess.Popen([GLOCAL, "exec", "subscriber", "--", sys.executable, "-c", program], env=self.environment,
+                                      stdout=subprocess.PIPE) as running:
+                    running.stdout.readline()
+                    running.send_signal(number)
+                    running.communicate(timeout=PATIENCE_S)  # the pipe is open as long as the command lives
+                    self.assertEqual(running.returncode, status)
+        self.glocal("down")
+
+    def test_a_terminal_shows_that_up_is_waiting_and_keeps_only_its_steps(self):
+        (self.stub_dir / "store1.slow").touch()
+        screen, terminal = os.openpty()
+        self.addCleanup(os.close, screen)
+        with subprocess.Popen([GLOCAL, "up", self.file, "--glocald", self.stub], env={**self.environment, "TERM": "xterm"},
+                              stderr=terminal) as starting:
+            os.close(terminal)
+            shown = b""
+            while b"dc1 is ready" not in shown or b"cluster figure3 is starting (" not in shown:
+                shown += os.read(screen, 4096)
+            starting.send_signal(signal.SIGINT)
+            while b"interrupted\r\n" not in shown:
+                shown += os.read(screen, 4096)
+        lines = [line.rpartition("\r\033[K")[2] for line in shown.decode().split("\r\n")]
+        self.assertIn("node dc1 is ready", lines)
+        self.assertIn("glocal: interrupted", lines)
+        self.assertFalse([line for line in lines if "is starting" in line])
+
     # What is shown.
 
     def test_what_is_shown_again_and_again_ends_when_nobody_reads_any_more(self):

@@ -5,10 +5,12 @@ JSON and does nothing else. Behaviour is chosen by files in $STUB_DIR: NODE.fail
 /api/v1/status what it says beside the basics)."""
 
 import argparse
+import collections
 import http.server
 import json
 import os
 import pathlib
+import re
 import socketserver
 import sys
 
@@ -39,9 +41,13 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if of_node("json").exists():
             for path, more in json.loads(of_node("json").read_text()).items():
                 pages.setdefault(path, {}).update(more)
-        found = self.path in pages
-        body = json.dumps(pages.get(self.path, {"error": "no such resource"})).encode()
-        self.send_response(pages[self.path].get("status", 200) if found else 404)
+        # It selects no flows, but counts them.
+        path = re.sub(r"(?<=/flows\?)(contains|path|count)=[^&]*&?", "", self.path).removesuffix("?")
+        page = pages.get(path, {"error": "no such resource", "status": 404})
+        if "count=by_path" in self.path:
+            page["by_path"] = collections.Counter(flow["path"] for flow in page.pop("flows", []))
+        body = json.dumps(page).encode()
+        self.send_response(page.get("status", 200))
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body)

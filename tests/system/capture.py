@@ -93,11 +93,17 @@ def check_refusals(report, file):
     file.write_text("kept")
     for arguments, code, text in ((["tcp 10.1.0.700 > any", "-w", file], 2, "10.1.0.700"), (["any", "--at", "dc9", "-w", file], 6, "dc9"),
                                   (["any", "--at", "store1", "-w", file], 6, "not an edge"),
+                                  (["any port=host", "-w", file], 2, "the ports are: hosts, transit, underlay, cgnat-1.in"),
+                                  (["any port=fw-1.in", "--at", "dc2", "-w", file], 2, "edge dc2 has no port 'fw-1.in'"),
                                   (["any", "--count", 0, "-w", file], 2, "--count"),
                                   (["any", "--for", "2h", "-w", file], 2, "--for"), (["any", "-w", file / "x"], 1, "can't be written"),
                                   (["any", "-w", "/dev/full"], 1, "No space")):
         done = glocal("capture", *arguments, check=False)
         report.check(done.returncode == code and text in done.stderr and file.read_text() == "kept", f"{text}: exit {code}",
+                     done.stderr.strip())
+    for how in ["--live", "any port=host"], ["--simulate", f"udp {SUBSCRIBER}:1 > {SERVER}:2", "--port", "host"]:
+        done = glocal("trace", *how, "--at", "home", check=False)
+        report.check(done.returncode == 2 and "the ports are: hosts, underlay" in done.stderr, f"so does trace {how[0]} name the ports",
                      done.stderr.strip())
     done = glocal("capture", "192.0.2.1", "--for", 1, "-w", file, check=False)
     report.check(done.returncode == 6 and not tshark_fields(file, ["frame.len"]), "without a match the file is empty and sound",

@@ -3,6 +3,7 @@
 #include "node/config/config_report.hpp"
 #include "node/launcher/node_client.hpp"
 #include "tools/glocal/cluster/clusters.hpp"
+#include "tools/glocal/progress.hpp"
 
 #include <algorithm>
 #include <atomic>
@@ -21,7 +22,7 @@ using nlohmann::json;
 
 namespace {
 
-constexpr auto watch_interval = 1s, paging_told_every = 3s;
+constexpr auto watch_interval = 1s;
 /// Nodes of this machine share its processors, and those that are asked for the same do all the work but one in vain.
 constexpr std::size_t few_at_once = 32;
 /// Nodes elsewhere are waited for. A quarter of the files that a process may open, as a rule.
@@ -122,7 +123,7 @@ answer ask_any(const node::cluster_state& state, const std::vector<std::string>&
 int read_pages(const node::cluster_state& state, const std::string& target,
                const std::function<bool(json& page)>& take) {
   auto nodes = state.nodes;
-  auto said_at = std::chrono::steady_clock::now();
+  progress shown;
   std::string query;
   for (std::size_t pages = 1;; ++pages) {
     auto found = ask_any(state, nodes, target + query);
@@ -138,10 +139,7 @@ int read_pages(const node::cluster_state& state, const std::string& target,
       return done;
     query = (target.find('?') == std::string::npos ? "?continuation=" : "&continuation=") +
             query_value(next.get<std::string>());
-    if (const auto now = std::chrono::steady_clock::now(); now - said_at >= paging_told_every) {
-      said_at = now;
-      std::cerr << "glocal: reading " << target << ", page " << pages << '\n';
-    }
+    shown.show("reading " + target.substr(0, target.find('?')) + ", page " + std::to_string(pages));
   }
 }
 

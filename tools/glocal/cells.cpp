@@ -25,6 +25,8 @@ std::string cell(const json& value) {
     return value.get<std::string>();
   if (value.is_boolean())
     return value.get<bool>() ? "yes" : "no";
+  if (value.is_number_unsigned())
+    return std::to_string(value.get<std::uint64_t>());
   if (value.is_number_float()) {
     char text[32];
     std::snprintf(text, sizeof text, "%.1f", value.get<double>());

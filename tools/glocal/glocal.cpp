@@ -203,7 +203,7 @@ int main(int argc, char** argv) {
                 "  glocal chain explain 10.1.0.7:51514");
   add_cluster(sub, view.cluster);
   add_format(sub, view.format);
-  sub->add_option("FLOW", text, "its 5-tuple, as 'flow ls' shows it; a partial one scans all flows")->required();
+  sub->add_option("FLOW", text, "its 5-tuple, as 'flow ls' shows it; a partial one searches all flows")->required();
   sub->callback([&] { result = chain_explain(view, text); });
 
   auto* flow =
@@ -218,7 +218,7 @@ int main(int argc, char** argv) {
                 "  glocal flow show 'tcp 10.1.0.7:51514 > 203.0.113.9:80'");
   add_cluster(sub, view.cluster);
   add_format(sub, view.format);
-  sub->add_option("TEXT", text, "all or part of the 5-tuple, as 'flow ls' shows it; a partial one scans all flows")
+  sub->add_option("TEXT", text, "all or part of the 5-tuple, as 'flow ls' shows it; a partial one searches all flows")
       ->required();
   sub->callback([&] { result = flow_show(view, text); });
 

@@ -6,6 +6,7 @@
 #include "node/config/script_files.hpp"
 #include "tools/glocal/answers.hpp"
 #include "tools/glocal/cluster/clusters.hpp"
+#include "tools/glocal/progress.hpp"
 #include "tools/glocal/table.hpp"
 
 #include <algorithm>
@@ -38,8 +39,8 @@ std::string said_text(const json& value) {
 /// What waits for a MANO, if it does.
 void note_absent_mano(const json& body) {
   if (said_text(at(body, {"mano"})).empty())
-    std::cerr << "glocal: no MANO is active: instances can't be created, moved or removed until one is; traffic is not "
-                 "affected\n";
+    complain("no MANO is active: instances can't be created, moved or removed until one is; traffic is not "
+             "affected");
 }
 
 int print_invalid(const json& body) {
@@ -131,6 +132,7 @@ int wait_until(const instance_options& options, std::chrono::milliseconds longer
   const auto began = clock::now();
   const auto end = began + longer + std::chrono::milliseconds{static_cast<std::int64_t>(options.how.timeout_s * 1e3)};
   std::string told;
+  progress shown;
   bool has_mano = true;
   for (;;) {
     int code = done;
@@ -150,7 +152,8 @@ int wait_until(const instance_options& options, std::chrono::milliseconds longer
     if (said_text(at(*body, {"mano"})).empty() && std::exchange(has_mano, false))
       note_absent_mano(*body);
     if (auto state = row == nullptr ? std::string{} : state_of(*row); state != told)
-      std::cerr << "glocal: " << options.instance << " is " << (told = std::move(state)) << '\n';
+      complain(options.instance + " is " + (told = std::move(state)));
+    shown.show("waiting for " + options.instance);
     if (was_interrupted() || clock::now() >= end) {
       complain("the operation continues in the background; 'glocal vnf instances' shows the progress");
       return was_interrupted() ? interrupted : unreachable;

@@ -7,6 +7,8 @@
 #include "node/drivers/netns_driver.hpp"
 #include "node/launcher/launcher.hpp"
 #include "tools/glocal/cluster/clusters.hpp"
+#include "tools/glocal/cluster/guest_command.hpp"
+#include "tools/glocal/progress.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -162,7 +164,7 @@ std::vector<node::diagnostic> files_wrong(const node::cluster_config& config, co
 } // namespace
 
 void complain(const std::string& message) {
-  std::cerr << "glocal: " << message << '\n';
+  tell("glocal: " + message);
 }
 
 found_cluster find_running(const std::string& name) {
@@ -243,8 +245,12 @@ int up(const up_options& options) {
     return usage;
   }
   launch.timeout = milliseconds(options.timeout_s);
-  launch.progress = [](const std::string& line) { std::cerr << line << '\n'; };
-  launch.interrupted = was_interrupted;
+  launch.progress = tell;
+  progress shown;
+  launch.interrupted = [&] {
+    shown.show("cluster " + config->name + " is starting");
+    return was_interrupted();
+  };
   watch_signals();
   const auto started = node::up(*config, fs::canonical(options.file, failure), launch);
   if (started)
@@ -294,15 +300,7 @@ int exec(const std::string& cluster, const std::string& host, const std::vector<
     return no_match;
   }
   std::error_code failure;
-  const auto line = found.state->place()->enter(command, where->second, fs::current_path(failure));
-  std::vector<char*> argv;
-  argv.reserve(line.size() + 1);
-  for (const auto& word : line)
-    argv.push_back(const_cast<char*>(word.c_str()));
-  argv.push_back(nullptr);
-  ::execvp(argv[0], argv.data());
-  complain(line[0] + ": " + std::strerror(errno));
-  return host_unfit;
+  return run_inside(*found.state->place(), command, where->second, fs::current_path(failure));
 }
 
 } // namespace glocal::cli

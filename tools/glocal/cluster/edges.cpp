@@ -1,6 +1,7 @@
 // glocal edge: takes edges out of service, and back.
 
 #include "tools/glocal/options.hpp"
+#include "tools/glocal/progress.hpp"
 #include "tools/glocal/table.hpp"
 
 #include <spdlog/fmt/fmt.h>
@@ -85,11 +86,14 @@ int drain_edge(const edge_options& options) {
     std::cout << fmt::format("edge {} takes traffic again\n", options.edge);
     return done;
   }
+  progress shown;
   for (; reply.status == 200 && !was_interrupted(); reply = nodes->call("/api/v1/edges", std::nullopt, true)) {
+    progress::clear();
     for (const auto& edge : reply.body.value("edges", nlohmann::json::array()))
       if (edge.value("name", "") == options.edge)
         if (const auto outcome = outcome_of_drain(edge, std::chrono::steady_clock::now() > deadline))
           return *outcome;
+    shown.show("waiting for the traffic to leave " + options.edge);
     std::this_thread::sleep_for(poll_interval);
   }
   return was_interrupted() ? interrupted : complain_of(reply);

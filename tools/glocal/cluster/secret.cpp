@@ -2,6 +2,7 @@
 
 #include "actors/model/secret_row.hpp"
 #include "tools/glocal/options.hpp"
+#include "tools/glocal/progress.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -60,6 +61,7 @@ int rotate_secret(const secret_options& options) {
     return code;
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::duration<double>{options.how.timeout_s};
   std::optional<std::uint64_t> last_step;
+  progress shown;
   for (; !was_interrupted(); std::this_thread::sleep_for(poll_interval)) {
     auto reply = nodes->call("/api/v1/secret", std::nullopt, true);
     if (reply.status != 200)
@@ -71,6 +73,7 @@ int rotate_secret(const secret_options& options) {
     for (const auto& edge : options.skipped)
       waiting.erase(edge);
     if (waiting.empty() && step >= *last_step) {
+      progress::clear();
       std::cout << "the cluster secret is replaced\n";
       return done;
     }
@@ -79,12 +82,14 @@ int rotate_secret(const secret_options& options) {
       reply = nodes->call("/api/v1/secret/advance", body.dump(), true);
       if (reply.status != 200)
         return complain_of(reply);
-      std::cerr << fmt::format("step {}: {}\n", step + 1, meaning_of_step(step + 1));
+      tell(fmt::format("step {}: {}", step + 1, meaning_of_step(step + 1)));
     } else if (std::chrono::steady_clock::now() > deadline) {
-      std::cerr << fmt::format("glocal: step {} is not confirmed by {}; traffic is not affected. Run the command again "
-                               "to go on, with --skip EDGE for an edge that is down\n",
-                               step, fmt::join(waiting, ", "));
+      tell(fmt::format("glocal: step {} is not confirmed by {}; traffic is not affected. Run the command again "
+                       "to go on, with --skip EDGE for an edge that is down",
+                       step, fmt::join(waiting, ", ")));
       return unreachable;
+    } else {
+      shown.show(fmt::format("edges that have yet to confirm step {}: {}", step, waiting.size()));
     }
   }
   return interrupted;

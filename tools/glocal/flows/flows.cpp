@@ -5,6 +5,7 @@
 #include "base/net.hpp"
 #include "tools/glocal/answers.hpp"
 #include "tools/glocal/cluster/clusters.hpp"
+#include "tools/glocal/flows/flow_search.hpp"
 #include "tools/glocal/flows/flow_usage.hpp"
 #include "tools/glocal/flows/translated_flows.hpp"
 #include "tools/glocal/table.hpp"
@@ -34,22 +35,59 @@ std::string arrows(const json& instances) {
   return out.empty() ? "-" : out;
 }
 
-listing list_of(const node::cluster_state& state, const char* name, const char* key, const record_filter& is_wanted) {
-  std::map<json, json> by_key;
-  bool is_cut = false;
-  const auto code = read_pages(state, std::string{"/api/v1/"} + name, [&](const json& page) {
-    for (const auto& record : list(at(page, {name})))
-      if (is_wanted(record) && !(is_cut = by_key.size() == most_listed))
-        by_key.emplace(json::array({at(record, {key}), at(record, {"tenant"})}), record);
-    return !is_cut;
-  });
-  if (is_cut)
-    complain("there are more " + std::string{name} + " than the " + std::to_string(most_listed) +
-             " that are listed; 'glocal scan " + name + "' gives all");
-  listing out{json::array(), is_cut ? int{partial} : code};
-  for (auto& [id, record] : by_key)
-    out.records.push_back(std::move(record));
-  return out;
+/// The wanted records of a table's pages.
+class record_list {
+public:
+  /// @param key the member that they are ordered by.
+  record_list(const char* table, const char* key, const record_filter& is_wanted)
+      : table_{table}, key_{key}, is_wanted_{is_wanted} {}
+
+  [[nodiscard]] page_taker taker() {
+    return {[this] { clear(); }, [this](json& page) { return take(page); }};
+  }
+
+  /// @param code of reading the pages.
+  [[nodiscard]] listing finish(int code) && {
+    if (is_cut_)
+      complain("there are more " + table_ + " than the " + std::to_string(most_listed) +
+               " that are listed; 'glocal scan " + table_ + "' gives all");
+    std::ranges::sort(records_, [](const auto& one, const auto& other) {
+      const auto order = one.first.compare(other.first);
+      return order != 0 ? order < 0 : at(one.second, {"tenant"}) < at(other.second, {"tenant"});
+    });
+    listing out{json::array(), is_cut_ ? int{partial} : code};
+    for (auto& [key, record] : records_)
+      out.records.push_back(std::move(record));
+    return out;
+  }
+
+private:
+  void clear() {
+    records_.clear();
+    is_cut_ = false;
+  }
+  bool take(json& page) {
+    if (auto& records = page[table_]; records.is_array())
+      for (auto& record : records)
+        if (is_wanted_(record) && !(is_cut_ = records_.size() == most_listed)) {
+          auto key = cell(at(record, {key_}));
+          records_.emplace_back(std::move(key), std::move(record));
+        }
+    return !is_cut_;
+  }
+
+  const std::string table_;
+  const char* key_;
+  const record_filter& is_wanted_;
+  std::vector<std::pair<std::string, json>> records_;
+  bool is_cut_ = false;
+};
+
+listing list_selected(const node::cluster_state& state, const char* table, const std::string& selection,
+                      const record_filter& is_wanted) {
+  record_list found{table, "tuple", is_wanted};
+  const auto code = search_table(state, table, selection, found.taker());
+  return std::move(found).finish(code);
 }
 
 listing look_up(const node::cluster_state& state, const five_tuple& tuple) {
@@ -125,21 +163,25 @@ json said_by_any(const node::cluster_state& state, const std::string& target) {
 }
 
 listing list_paths(const node::cluster_state& state, const record_filter& is_wanted) {
-  return list_of(state, "paths", "id", is_wanted);
+  record_list found{"paths", "id", is_wanted};
+  const auto code = read_pages(state, "/api/v1/paths", found.taker().take);
+  return std::move(found).finish(code);
 }
 
-listing list_flows(const node::cluster_state& state, const record_filter& is_wanted) {
-  return list_of(state, "flows", "tuple", is_wanted);
+listing list_flows(const node::cluster_state& state, const std::string& selection, const record_filter& is_wanted) {
+  return list_selected(state, "flows", selection, is_wanted);
 }
 
-listing list_translations(const node::cluster_state& state, const record_filter& is_wanted) {
-  return list_of(state, "translations", "tuple", is_wanted);
+listing list_translations(const node::cluster_state& state, const std::string& selection,
+                          const record_filter& is_wanted) {
+  return list_selected(state, "translations", selection, is_wanted);
 }
 
 listing find_flows(const node::cluster_state& state, const std::string& text) {
   if (const auto tuple = parse_five_tuple(text); tuple && (tuple->source_port == 0) == (tuple->destination_port == 0))
     return look_up(state, *tuple);
-  return list_flows(state, [&](const json& flow) { return cell(at(flow, {"tuple"})).find(text) != std::string::npos; });
+  return list_flows(state, text.empty() ? "" : "contains=" + query_value(text),
+                    [&](const json& flow) { return cell(at(flow, {"tuple"})).find(text) != std::string::npos; });
 }
 
 int chain_list(const view_options& options) {
@@ -153,17 +195,18 @@ int chain_list(const view_options& options) {
     std::cout << dump({{"paths", paths.records}}, false);
     return paths.code;
   }
-  std::map<json, std::size_t> crossing;
-  const auto counted = read_pages(*found.state, "/api/v1/flows", [&](const json& page) {
-    for (const auto& flow : list(at(page, {"flows"})))
-      ++crossing[at(flow, {"path"})];
+  std::map<std::string, std::size_t> crossing;
+  const auto add_counts = [&](const json& page) {
+    for (const auto& [id, count] : at(page, {"by_path"}).items())
+      crossing[id] += count.is_number_unsigned() ? count.get<std::size_t>() : 0;
     return true;
-  });
+  };
+  const auto counted = search_table(*found.state, "flows", "count=by_path", {[&] { crossing.clear(); }, add_counts});
   table out{{"ID", "SERVICE", "CHAIN", "VERSION", "FLOWS"}};
   for (const auto& path : paths.records) {
     const auto& id = at(path, {"id"});
     out.add({cell(id), cell(at(path, {"service"})), arrows(at(path, {"instances"})), cell(at(path, {"version"})),
-             counted == done ? std::to_string(crossing[id]) : "-"});
+             counted == done ? std::to_string(crossing[cell(id)]) : "-"});
   }
   std::cout << out.text();
   return worse(paths.code, counted);
@@ -181,7 +224,8 @@ int chain_show(const view_options& options, const std::string& id) {
     return no_match;
   }
   auto path = paths.records.front();
-  const auto flows = list_flows(*found.state, [&](const json& flow) { return at(flow, {"path"}) == at(path, {"id"}); });
+  const auto flows =
+      list_flows(*found.state, "path=" + id, [&](const json& flow) { return at(flow, {"path"}) == at(path, {"id"}); });
   if (flows.code == unreachable)
     return flows.code;
   if (options.format == output::json) {
@@ -209,8 +253,9 @@ int flow_show(const view_options& options, const std::string& text) {
   const auto others = add_translations(*found.state, text, flows);
   add_usage(*found.state, flows.records);
   auto code = flows.code;
+  const bool has_none = flows.records.empty() && others.empty();
   if (options.format == output::json) {
-    json out{{"flows", flows.records}};
+    json out{{"flows", std::move(flows.records)}};
     if (!others.empty())
       out["translations"] = others;
     std::cout << dump(out, false);
@@ -220,7 +265,7 @@ int flow_show(const view_options& options, const std::string& text) {
     print_flows(flows.records, paths.records);
     std::cout << (flows.records.empty() || others.empty() ? "" : "\n") << translations_table(others);
   }
-  if (!text.empty() && flows.records.empty() && others.empty() && code == done) {
+  if (!text.empty() && has_none && code == done) {
     complain("no flow matches '" + text + "'");
     return no_match;
   }

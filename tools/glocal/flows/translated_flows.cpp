@@ -4,6 +4,7 @@
 #include "tools/glocal/answers.hpp"
 #include "tools/glocal/cells.hpp"
 #include "tools/glocal/commands.hpp"
+#include "tools/glocal/flows/flow_search.hpp"
 #include "tools/glocal/table.hpp"
 
 #include <algorithm>
@@ -27,6 +28,14 @@ bool has_original(const json& translation) {
   return at(translation, {"original"}) != "unknown";
 }
 
+std::vector<std::string> tuples_of(const std::set<connection>& connections) {
+  std::vector<std::string> out;
+  out.reserve(connections.size());
+  for (const auto& [tenant, tuple] : connections)
+    out.push_back(cell(tuple));
+  return out;
+}
+
 std::set<json> rewriting_instances(const node::cluster_state& state) {
   std::set<json> out;
   const auto said = said_by_any(state, "instances");
@@ -48,7 +57,11 @@ listing linked_translations(const node::cluster_state& state, const std::string&
     return is_named || linked.contains(connection_in(row)) || linked.contains(connection_in(row, "original"));
   };
   for (;;) {
-    auto found = list_translations(state, is_wanted);
+    auto tuples = tuples_of(linked);
+    if (whole)
+      tuples.push_back(to_string(*whole));
+    const auto selection = "contains=" + query_value(text) + (tuples.empty() ? "" : '&' + query_list("tuples", tuples));
+    auto found = list_translations(state, selection, is_wanted);
     const auto before = linked.size();
     for (const auto& row : found.records) {
       linked.insert(connection_in(row));
@@ -73,8 +86,8 @@ void add_original_flows(const node::cluster_state& state, const json& translatio
   if (missing.empty())
     return;
   const auto is_missing = [&](const json& flow) { return missing.contains(connection_in(flow)); };
-  const auto more =
-      missing.size() == 1 ? find_flows(state, cell(missing.begin()->second)) : list_flows(state, is_missing);
+  const auto more = missing.size() == 1 ? find_flows(state, cell(missing.begin()->second))
+                                        : list_flows(state, query_list("tuples", tuples_of(missing)), is_missing);
   std::ranges::copy_if(more.records, std::back_inserter(flows.records), is_missing);
   flows.code = worse(flows.code, more.code);
 }

@@ -2,10 +2,10 @@
 
 #include "tools/glocal/cells.hpp"
 #include "tools/glocal/cluster/clusters.hpp"
+#include "tools/glocal/progress.hpp"
 #include "tools/glocal/sets/set_commands.hpp"
 
 #include <spdlog/fmt/fmt.h>
-#include <unistd.h>
 
 #include <cstring>
 #include <fstream>
@@ -15,43 +15,6 @@
 namespace glocal::cli {
 
 namespace {
-
-/// On a terminal a bar that is drawn over; elsewhere a line every few seconds.
-class set_progress {
-public:
-  /// @param bytes of the file; 0: unknown.
-  explicit set_progress(std::uintmax_t bytes) : bytes_{bytes} {}
-  set_progress(const set_progress&) = delete;
-  set_progress& operator=(const set_progress&) = delete;
-  ~set_progress() { clear(); }
-
-  void show_read(std::streamoff read, std::uint64_t members) {
-    constexpr std::size_t width = 30;
-    const auto percent =
-        bytes_ == 0 || read < 0 ? 0 : std::min<std::uintmax_t>(static_cast<std::uintmax_t>(read) * 100 / bytes_, 100);
-    show(bytes_ == 0 ? fmt::format("{} members", members)
-                     : fmt::format("[{:<{}}] {:>3} %  {} members", std::string(percent * width / 100, '#'), width,
-                                   percent, members));
-  }
-  void show(const std::string& text) {
-    const auto now = std::chrono::steady_clock::now();
-    if (now - shown_at_ < (is_terminal_ ? std::chrono::milliseconds{100} : std::chrono::seconds{5}))
-      return;
-    shown_at_ = now;
-    is_drawn_ = is_terminal_;
-    std::cerr << (is_terminal_ ? "\r\033[K" + text : "glocal: " + text + '\n');
-  }
-  void clear() {
-    if (std::exchange(is_drawn_, false))
-      std::cerr << "\r\033[K";
-  }
-
-private:
-  const std::uintmax_t bytes_;
-  const bool is_terminal_ = ::isatty(STDERR_FILENO) != 0;
-  bool is_drawn_ = false;
-  std::chrono::steady_clock::time_point shown_at_ = std::chrono::steady_clock::now();
-};
 
 /// Members on their way to the node that keeps them until they are committed.
 class member_upload {
@@ -101,18 +64,17 @@ int upload_file(const set_options& options, member_upload& upload) {
     return failed;
   }
   const auto bytes = std::filesystem::file_size(options.file, failure);
-  set_progress progress{failure ? 0 : bytes};
+  progress shown;
   std::optional<store_nodes::reply> refusal;
   const auto bad = members::read_member_file(file, options.columns, [&](std::size_t line, const members::member& one) {
     if (upload.add(line, one); !upload.is_full())
       return true;
     if (auto reply = upload.send("upload"); reply.status != 200)
       refusal = std::move(reply);
-    progress.show_read(file.good() && !failure ? std::streamoff{file.tellg()} : static_cast<std::streamoff>(bytes),
-                       upload.count());
+    shown.show(file.good() && !failure ? static_cast<std::uintmax_t>(std::streamoff{file.tellg()}) : bytes,
+               failure ? 0 : bytes, fmt::format("{} members", upload.count()));
     return !refusal && !was_interrupted();
   });
-  progress.clear();
   if (was_interrupted()) {
     complain("interrupted; nothing was changed");
     return interrupted;
@@ -151,13 +113,13 @@ edges_at_position look_at_edges(const node::cluster_state& state, const std::str
 edges_at_position await_edges(const node::cluster_state& state, const set_options& options,
                               const nlohmann::json& position) {
   const auto began = std::chrono::steady_clock::now();
-  set_progress progress{0};
+  progress shown;
   for (;;) {
     auto edges = look_at_edges(state, options.name, position);
     const auto waited = std::chrono::steady_clock::now() - began;
     if (!edges.may_come || was_interrupted() || waited > std::chrono::duration<double>{options.how.timeout_s})
       return edges;
-    progress.show(fmt::format("stored; in force at {} of {} edges", edges.there, edges.there + edges.behind.size()));
+    shown.show(fmt::format("stored; in force at {} of {} edges", edges.there, edges.there + edges.behind.size()));
     std::this_thread::sleep_for(
         std::clamp<std::chrono::nanoseconds>(waited / 8, std::chrono::milliseconds{2}, std::chrono::milliseconds{250}));
   }

@@ -3,6 +3,7 @@
 #include "base/net.hpp"
 #include "tools/glocal/cells.hpp"
 #include "tools/glocal/cluster/clusters.hpp"
+#include "tools/glocal/flows/flow_search.hpp"
 #include "tools/glocal/flows/flows.hpp"
 #include "tools/glocal/sets/set_commands.hpp"
 #include "tools/glocal/table.hpp"
@@ -114,7 +115,11 @@ int subscriber_show(const set_options& options, const std::string& wanted) {
     return no_match;
   }
   const auto& state = nodes->state();
-  const auto flows = list_flows(state, [&](const nlohmann::json& flow) { return facts.has_flow(flow); });
+  std::vector<std::string> sources;
+  std::ranges::transform(facts.addresses, std::back_inserter(sources), [](const auto& own) { return to_string(own); });
+  const auto has_flow = [&](const nlohmann::json& flow) { return facts.has_flow(flow); };
+  const auto flows =
+      sources.empty() ? listing{nlohmann::json::array()} : list_flows(state, query_list("sources", sources), has_flow);
   const auto paths = list_paths(state, [](const nlohmann::json&) { return true; });
   const auto services = services_of_subscriber(said_by_any(state, "catalogue"), facts);
   const auto instances = instances_of_flows(flows.records, paths.records, said_by_any(state, "instances"));

@@ -9,6 +9,7 @@
 #include "store/api/slots.hpp"
 #include "tools/glocal/answers.hpp"
 #include "tools/glocal/cluster/clusters.hpp"
+#include "tools/glocal/progress.hpp"
 #include "tools/glocal/store/catalogue_restore.hpp"
 #include "tools/glocal/store/set_heads.hpp"
 #include "tools/glocal/store/store.hpp"
@@ -39,7 +40,6 @@ namespace {
 constexpr auto slot_patience = 15s;
 constexpr auto slot_timeout = 30s;
 constexpr auto page_retry_pause = 200ms;
-constexpr auto progress_period = 1s;
 /// A batch of the API: well below what it takes.
 constexpr std::size_t batch_rows = 500, batch_bytes = std::size_t{256} << 10;
 /// Of a restore. With one, client and nodes took turns, and both waited for each sync.
@@ -66,21 +66,6 @@ bool is_derived(const std::string& table) {
   // Where slots are is the running cluster's own business.
   return known && (store::is_volatile(*known) || *known == store::table::digests || *known == store::table::placement);
 }
-
-class progress {
-public:
-  explicit progress(std::string what) : what_{std::move(what)} {}
-  void say(std::uint64_t slot, std::uint64_t of, std::uint64_t rows) {
-    if (clock::now() - last_ < progress_period)
-      return;
-    last_ = clock::now();
-    std::cerr << "glocal: " << what_ << ": slot " << slot << " of " << of << ", " << rows << " rows\n";
-  }
-
-private:
-  std::string what_;
-  clock::time_point last_ = clock::now();
-};
 
 /// Where slots are served.
 class slot_finder {
@@ -190,7 +175,7 @@ int store_backup(const backup_options& options) {
   set_heads sets;
   if (const auto code = sets.read(*found.state); code != done)
     return code;
-  progress shown{"backup"};
+  progress shown;
   std::uint64_t rows = 0;
   // The catalogue's head comes first: the rows that it names were written before it, and outlast it by a grace period.
   const auto first =
@@ -201,8 +186,9 @@ int store_backup(const backup_options& options) {
     if (!added)
       return added.error();
     rows += added->entries;
-    shown.say(copied + 1, count, rows);
+    shown.show(copied + 1, count, "backup: " + std::to_string(rows) + " rows");
   }
+  progress::clear();
   const bool is_past_grace = clock::now() - began >= actors::dead_row_grace / 2;
   const auto finished = writer->finish();
   if (!finished) {
@@ -407,7 +393,7 @@ private:
     if (to >= most_rows_)
       return;
     most_rows_ = to;
-    std::cerr << "glocal: a batch failed; continuing with " << to << " rows at a time\n";
+    complain("a batch failed; continuing with " + std::to_string(to) + " rows at a time");
   }
 
   /// Nobody else writes these rows, so it does no harm when one is written twice.
@@ -450,7 +436,9 @@ private:
   /// Adds its rows without a lease to `total`, and its name to `in_use` if it has any at all.
   int count(const std::string& table, std::uint64_t& total, std::set<std::string>& in_use) {
     std::string continuation;
+    progress shown;
     do {
+      shown.show("reading table " + table + " of the store");
       const auto reply = nodes_.call("/api/v1/store/scan?table=" + table + "&encoding=base64" +
                                          (continuation.empty() ? "" : "&continuation=" + continuation),
                                      std::nullopt, true);
@@ -473,14 +461,14 @@ private:
 
   int walk(const std::string& what, const batch_use& use) {
     const auto& slots = from_.manifest().slots;
-    progress shown{what};
+    progress shown;
     std::atomic<std::size_t> next = 0;
     std::uint64_t finished = 0, rows = 0; // guarded by mutex_
     const auto use_and_say = [&](store_nodes& by, row_list& batch) {
       const auto count = batch.size();
       const auto code = use(by, batch);
       const std::lock_guard lock{mutex_};
-      shown.say(finished, slots.size(), rows += count);
+      shown.show(finished, slots.size(), what + ": " + std::to_string(rows += count) + " rows");
       return code;
     };
     std::vector<std::jthread> threads;

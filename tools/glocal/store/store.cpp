@@ -6,6 +6,7 @@
 #include "tools/glocal/answers.hpp"
 #include "tools/glocal/cluster/clusters.hpp"
 #include "tools/glocal/event_reader.hpp"
+#include "tools/glocal/progress.hpp"
 #include "tools/glocal/store/decoded_rows.hpp"
 
 #include <nlohmann/json.hpp>
@@ -13,9 +14,13 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
+#include <future>
 #include <iostream>
 #include <iterator>
 #include <thread>
+#include <utility>
+
+#include <unistd.h>
 
 namespace glocal::cli {
 
@@ -89,6 +94,15 @@ json body_of(const store_options& options, const std::string& key) {
 
 void print_json(const json& value) {
   std::cout << value.dump(-1, ' ', false, json::error_handler_t::replace) << '\n';
+}
+
+void print_row(const store_options& options, const store_scan_options& what, const json& row) {
+  if (options.format == output::json)
+    return print_json(with_decoded(options, row));
+  auto line = shown_key(options, row);
+  if (!what.only_keys)
+    line += '\t' + cell(at(row, {"version"})) + '\t' + shown_value(options, row);
+  std::cout << (line += '\n');
 }
 
 /// The API's own text for a conflict points at a field of its answer, which is not shown here.
@@ -295,36 +309,37 @@ int store_scan(const store_options& options, const store_scan_options& what) {
   if (!nodes)
     return code;
   watch_signals();
-  constexpr std::size_t page = 1000;
-  std::string continuation;
-  std::size_t left = what.limit == 0 ? ~std::size_t{0} : what.limit;
-  std::size_t seen = 0;
-  do {
+  const auto ask = [&](const json& continuation, std::size_t left) {
+    constexpr std::size_t page = 1000;
     const auto target = "/api/v1/store/scan" + query_of(options) + '&' + field(options, "prefix") + '=' +
                         query_value(what.prefix) + "&limit=" + std::to_string(std::min(page, left)) +
-                        (continuation.empty() ? "" : "&continuation=" + continuation);
-    const auto reply = nodes->call(target, std::nullopt, true);
+                        (continuation.is_string() ? "&continuation=" + cell(continuation) : "");
+    return nodes->call(target, std::nullopt, true);
+  };
+  const std::size_t wanted = what.limit == 0 ? ~std::size_t{0} : what.limit;
+  std::size_t seen = 0;
+  progress read;
+  for (std::optional next = ask(nullptr, wanted); next;) {
+    const auto reply = *std::exchange(next, std::nullopt);
     if (reply.status != 200)
       return complain_of(reply);
-    for (const auto& row : list(at(reply.body, {"entries"}))) {
-      ++seen;
-      --left;
-      if (options.format == output::json) {
-        print_json(with_decoded(options, row));
-        continue;
-      }
-      std::cout << shown_key(options, row);
-      if (!what.only_keys)
-        std::cout << '\t' << cell(at(row, {"version"})) << '\t' << shown_value(options, row);
-      std::cout << '\n';
-    }
-    const auto& next = at(reply.body, {"continuation"});
-    continuation = next.is_string() ? next.get<std::string>() : std::string{};
-    if (!std::cout.flush())
+    const auto& rows = list(at(reply.body, {"entries"}));
+    seen += rows.size();
+    // While the next page comes. To decode the rows takes as long as to get them.
+    auto printed = std::async(std::launch::async | std::launch::deferred, [&] {
+      for (const auto& row : rows)
+        print_row(options, what, row);
+      return static_cast<bool>(std::cout.flush());
+    });
+    if (const auto& continuation = at(reply.body, {"continuation"}); continuation.is_string() && seen < wanted)
+      next = ask(continuation, wanted - seen);
+    if (!printed.get())
       return failed; // whoever read it has gone: `| head`
     if (was_interrupted())
       return interrupted;
-  } while (!continuation.empty() && left > 0);
+    if (::isatty(STDOUT_FILENO) == 0) // else the rows are to be seen
+      read.show(std::to_string(seen) + " rows");
+  }
   return seen > 0 ? done : no_match;
 }
 

@@ -2,6 +2,7 @@
 
 #include "tools/glocal/answers.hpp"
 #include "tools/glocal/cluster/clusters.hpp"
+#include "tools/glocal/progress.hpp"
 #include "tools/glocal/store/store.hpp"
 #include "tools/glocal/table.hpp"
 
@@ -54,7 +55,7 @@ void print_moves(const store_steer_options& options, const json& body, const std
 /// Until no slot has to move any more; says on standard error how far it is.
 int wait_for_moves(const node::cluster_state& state, double timeout_s) {
   const auto end = clock::now() + std::chrono::milliseconds{static_cast<std::int64_t>(timeout_s * 1e3)};
-  std::uint64_t said = 0;
+  progress shown;
   for (int quiet = 0; quiet < quiet_looks;) {
     if (was_interrupted()) {
       complain("interrupted; the slots keep moving: 'glocal store status' shows the progress");
@@ -73,10 +74,7 @@ int wait_for_moves(const node::cluster_state& state, double timeout_s) {
       complain(fault);
       return failed;
     }
-    if (health.to_move != said && health.to_move > 0)
-      std::cerr << "glocal: " << health.to_move << (health.to_move == 1 ? " slot has" : " slots have")
-                << " yet to move\n";
-    said = health.to_move;
+    shown.show(std::to_string(health.to_move) + (health.to_move == 1 ? " slot has" : " slots have") + " yet to move");
     std::this_thread::sleep_for(look_at_slots_again);
   }
   return done;

@@ -7,6 +7,7 @@
 #include "tools/glocal/cluster/clusters.hpp"
 #include "tools/glocal/options.hpp"
 #include "tools/glocal/trace/capture_stream.hpp"
+#include "tools/glocal/trace/port_names.hpp"
 #include "tools/glocal/trace/trace_text.hpp"
 
 #include <cerrno>
@@ -187,6 +188,8 @@ int capture(const capture_options& options) {
   const auto nodes = nodes_meant(*found.state, options.edge);
   if (!nodes)
     return no_match;
+  if (complain_of_unknown_port(*found.state, *nodes, filter->port))
+    return usage;
   nlohmann::json wanted{{"match", dataplane::to_string(filter->match)},
                         {"both_directions", filter->both_directions},
                         {"port", filter->port},
@@ -225,8 +228,8 @@ void add_capture_command(CLI::App& app, int& result) {
       "A filter is an address, a prefix, or as for 'glocal trace'. A packet is captured, and counted, each time that "
       "it\n"
       "enters or leaves an edge or is dropped there; its comment says where.\n\n"
-      "Exit codes: 1 when an edge refused (another capture runs); 6 when no packet matched or there is no such edge;\n"
-      "7 when packets are missing, because an edge did not answer or they came too fast.");
+      "Exit codes: 1 when an edge refused (another capture runs); 2 when there is no such port; 6 when no packet\n"
+      "matched or there is no such edge; 7 when packets are missing: an edge did not answer, or they came too fast.");
   add_cluster(sub, options->cluster);
   sub->add_option("FILTER", options->filter, "which packets")->required();
   sub->add_option("-w,--write", options->file, "the capture file; - is standard output")

@@ -8,6 +8,7 @@
 #include "tools/glocal/trace/trace_view.hpp"
 
 #include "dataplane/classify/text/rule_text.hpp"
+#include "tools/glocal/trace/port_names.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -110,7 +111,7 @@ public:
     if (!last_refusal.empty() && !(may_lack_port && !sessions_.empty())) {
       complain(last_refusal);
       stop();
-      return may_lack_port ? no_match : failed;
+      return may_lack_port ? usage : failed;
     }
     if (sessions_.empty()) {
       complain("none of the selected nodes is a reachable edge");
@@ -349,6 +350,8 @@ int trace_live(const trace_options& options, const std::string& text) {
   const auto nodes = nodes_meant(*found.state, options.at);
   if (!nodes)
     return no_match;
+  if (complain_of_unknown_port(*found.state, *nodes, filter->port))
+    return usage;
   watch_signals();
   live_trace trace{options, *found.state};
   if (const auto code = trace.start(*nodes, *filter); code != done)
@@ -379,6 +382,8 @@ std::optional<json> foretell(const trace_options& options, const std::string& te
   const auto nodes = nodes_meant(*found.state, options.at);
   if (!nodes)
     return stop(no_match);
+  if (complain_of_unknown_port(*found.state, *nodes, options.port))
+    return stop(usage);
   const json body{
       {"packet", to_string(packet->tuple)}, {"vlan", packet->vlan}, {"dscp", packet->dscp}, {"ttl", packet->ttl},
       {"tcp_flags", packet->tcp_flags},     {"port", options.port}};
