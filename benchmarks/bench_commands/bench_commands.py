@@ -1,8 +1,7 @@
-"""Times each command and each GET of the API once, and prints a Markdown table of seconds."""
+"""Times each command and each request of the API once, and prints a Markdown table of seconds."""
 
 import argparse
 import functools
-import json
 import pathlib
 import shlex
 import subprocess
@@ -14,28 +13,39 @@ sys.path[:0] = [str(TOP / "scripts" / "demo.d"), str(TOP / "tests" / "system")]
 
 import many_edges  # type: ignore[import]  # noqa: E402
 import many_services  # type: ignore[import]  # noqa: E402
+from api_calls import FLOW, SERVICE, time_calls  # noqa: E402
 from figure3 import CLUSTER, CONFIG, DECIDER, EDGES  # noqa: E402
-from lab import GLOCAL, Report, await_edges, edited, glocal, in_host, run_directory, run_scenario, status_by_node  # noqa: E402
+from lab import GLOCAL, Report, await_edges, edited, glocal, glocal_json, in_host, run_directory, run_scenario  # noqa: E402
+from lab import status_by_node  # noqa: E402
 
-FLOW = "udp 10.1.0.7:10000 > 203.0.113.9:1000"
-SERVICE = "services: [{name: %s, match: [{protocol: udp, source: 10.1.0.0/24, destination_ports: %s}], chain: [tcp-optimiser]}]\n"
-# In an order in which each finds what it needs. Those that watch run for the time that they are given.
+# In an order in which each finds what it needs. Those that watch run for the time that they are given; `actors top` and `ui` have no end,
+# and `demo` makes a cluster of its own.
 COMMANDS = f"""\
-check cluster.yaml; status; metrics; log; events; exec subscriber -- true
-flow ls; flow show '{FLOW}'; flow show 10.1.0.7:10000; chain ls; chain explain '{FLOW}'
+check cluster.yaml; doctor; init lab lab.yaml; certs init cluster.yaml; certs issue cluster.yaml --all; certs show
+status; metrics; log; events; exec subscriber -- true
+flow ls; flow show '{FLOW}'; flow show 10.1.0.7:10000; chain ls; chain show PATH; chain explain '{FLOW}'
 service ls; service show web; service history web; service diff new.yaml; service apply new.yaml; service apply newer.yaml
-service rollback new; service rm new; service top --sample 0.1s
-vnf ls; vnf show firewall; vnf instances; vnf logs fw-1; vnf start more --class firewall --at dc1; vnf drain more; vnf move more --to dc2
-vnf end more
+service rollback new; service rm new; service top --sample 0.1s; service test new.yaml --config cluster.yaml
+vnf ls; vnf show firewall; vnf history firewall; vnf diff class.yaml; vnf apply class.yaml; vnf apply later.yaml; vnf rollback new
+vnf rm new; vnf instances; vnf logs fw-1; vnf start more --class firewall --at dc1; vnf drain more; vnf move more --to dc2; vnf end more
 trace --simulate 'tcp 10.1.0.7:51514 > 203.0.113.9:80' --at {DECIDER}; trace --live 'tcp * > *:1' --for 1s
-capture 10.1.0.99 --for 1s -w packets.pcapng
+capture 10.1.0.99 --for 1s -w packets.pcapng; replay packets.pcapng --config cluster.yaml --edge {DECIDER}
 actors ls; actors tree; actors show store/client --node {DECIDER}; actors deadletters; actors trace mano --for 0.1s
+actors kill edge/dc1/moves
 put user key value; get user key; scan user; erase user key; scan flows; watch user --for 0.1s
-store status; store rebalance --dry-run; store backup backup
+store status; store rebalance --dry-run; store drain store3 --undo; store backup backup; store restore backup --overwrite
 set load some members.txt; set add some 10.1.0.200; set remove some 10.1.0.200; set ls; set show some; set find 10.1.0.201; set export some
 subscriber show 10.1.0.201; set delete some
-edge ls; bgp status; vrrp status; route ls; secret status; secret rotate; lisp registrations
-fault link dc2 --delay 1ms; fault ls; fault heal; fault history"""
+edge ls; edge drain dc1 --undo; bgp status; vrrp status; route ls; secret status; secret rotate
+lisp map 192.0.2.0/24 172.16.4.2; lisp delegate 198.19.0.0/16 172.16.4.2; lisp registrations; lisp subscribers; lisp cache
+lisp unmap 192.0.2.0/24; lisp decode '10000001 1122334455667788 0000 0001 0a000302 0018 0001 c0a80200'
+exec {DECIDER} -- GLOCAL lisp query 10.1.0.7 --server 10.255.0.21
+fault check plan.yaml --cluster cluster.yaml; fault run plan.yaml; fault link dc2 --delay 1ms; fault disk store3 --slow --delay 1ms
+fault vnf fw-2 --swallow; fault actor edge/dc2/links --stall --for 1s; fault drain dc2
+fault partition inet-edge; fault pause dc1; fault kill dc2; fault ls; fault heal; fault history"""
+FILES = {"datagrams.yaml": SERVICE % ("datagrams", "1000-1099"), "new.yaml": SERVICE % ("new", 1), "newer.yaml": SERVICE % ("new", 2),
+         "class.yaml": "vnf_classes: [{name: new}]\n", "later.yaml": "vnf_classes: [{name: new, capacity: 9}]\n",
+         "members.txt": "10.1.0.201\n", "plan.yaml": "steps: [{at: 0s, link: dc2, delay: 1ms, for: 100ms}]\nduration: 1s\n"}
 # One datagram for each flow, slowly enough for an edge that shares its processors with all else.
 SENDER = """
 import socket, sys, time
@@ -52,7 +62,7 @@ FLOWS_PER_SOURCE = 100
 Times = dict[str, str]
 
 
-def timed(command: list[str], directory: pathlib.Path, limit_s: int = 30) -> str:
+def timed(command: list[str], directory: pathlib.Path, limit_s: int = 60) -> str:
     """Its seconds, and its exit code unless that is 0; 124 is that of the limit."""
     began = time.monotonic()
     code = subprocess.run(["timeout", str(limit_s), *command], cwd=directory, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
@@ -80,21 +90,18 @@ def begin_flows(count: int) -> int:
 
 
 def measure(kind: str, options: argparse.Namespace, times: Times, _: Report, directory: pathlib.Path) -> None:
-    (directory / "cluster.yaml").write_text(cluster_text(kind, directory, options))
-    for file, name, ports in (("datagrams", "datagrams", "1000-1099"), ("new", "new", "1"), ("newer", "new", "2")):
-        (directory / f"{file}.yaml").write_text(SERVICE % (name, ports))
-    (directory / "members.txt").write_text("10.1.0.201\n")
+    with_lisp = edited(cluster_text(kind, directory, options), [("roles: [store, mano]", "roles: [store, mano, lisp]")])
+    for name, text in {"cluster.yaml": with_lisp, **FILES}.items():
+        (directory / name).write_text(text)
     times["`up`"] = timed([str(GLOCAL), "up", "cluster.yaml", "--timeout", "10m"], directory, 660)
     glocal("service", "apply", directory / "datagrams.yaml")
     await_edges(list(EDGES), "datagrams", 120)
     times["flows in the cluster"] = str(begin_flows(options.flows if kind == "flows" else FLOWS_PER_SOURCE))
-    curl = ["curl", "--silent", "--fail", "--unix-socket", f"{run_directory()}/{CLUSTER}/{DECIDER}.sock"]
-    resources = json.loads(subprocess.check_output([*curl, "http://node/api/v1"]))["get"]
-    for path in ["/metrics", *(each for each in resources if "watch" not in each)]:
-        if "exit" not in (taken := timed([*curl, f"http://node{path}"], directory)):  # else it needs arguments, and has its command
-            times[f"`GET {path.removeprefix('/api/v1')}`"] = taken
+    times.update(time_calls([f"{run_directory()}/{CLUSTER}/{node}.sock" for node in (DECIDER, "store1", "store2", "store3", "dc1")]))
+    words = {"PATH": glocal_json("flow", "show", FLOW)["flows"][0]["path"], "GLOCAL": str(GLOCAL)}
     for line in COMMANDS.replace("\n", "; ").split("; "):
-        times[f"`{line.replace(FLOW, 'TUPLE')}`"] = timed([str(GLOCAL), *shlex.split(line)], directory)
+        command = [str(GLOCAL), *(words.get(word, word) for word in shlex.split(line))]
+        times[f"`{line.replace(FLOW, 'TUPLE')}`"] = timed(command, directory)
     times["`down`"] = timed([str(GLOCAL), "down"], directory)
     glocal("up", CONFIG)  # for run_scenario to take down
 
