@@ -589,9 +589,9 @@ syntax<std::optional<openflow_config>> openflow_keys() {
   const auto keys = optional_of(mapping<self>(
       "openflow", "an OpenFlow switch",
       {
-          {"connect", &self::connect, optional_of(endpoint_read_by(&yaml_reader::collector_endpoint)),
+          {"connect", &self::connect, optional_of(endpoint_read_by(&yaml_reader::switch_endpoint)),
            "Where the switch listens; the usual port is 6653."},
-          {"listen", &self::listen, optional_of(endpoint_read_by(&yaml_reader::listen_endpoint)),
+          {"listen", &self::listen, optional_of(endpoint_read_by(&yaml_reader::controller_endpoint)),
            "Instead of `connect`: where the edge waits for the switch."},
           {"tls", &self::tls, tls(), "TLS for the session; `auto` is on unless its address is loopback."},
           {"interface", &self::interface, device_or_card(), "The device of this machine that leads to the switch.",

@@ -45,6 +45,8 @@ TEST_CASE("a switch that can't work is refused, with the reason") {
           {"private", "interface: p2", "auto", "only the links that 'glocal up' makes"},
           {"{interface: eth2, port: p48}", "interface: p2", "auto", "nothing says how the edge reaches this switch"},
           {"{interface: eth2, port: p48, listen: 127.0.0.1:1, connect: 127.0.0.1:2}", "interface: p2", "auto", "both"},
+          {"{interface: eth2, port: p48, connect: 10.255.0.5}", "interface: p2", "auto", "10.255.0.5:6653"},
+          {sound, "interface: ge-0/0/1", "auto", "write its number"},
           {sound, "interface: p2", "off", "TLS between nodes is off"},
           {sound, "interface: p48", "auto", "is already the switch's 'port'"},
           {sound, "interface: p2, vlan: 5, outer_vlan: 6", "auto", "one tag only"},

@@ -152,7 +152,7 @@ void yaml_reader::device(const value& v, std::string& out) {
   }
   out = "?"; // there is one, though unreadable
   report_.error(v, quoted(v.text) + " is not a valid device name: use 1 to 15 printable characters without '/' and ':'",
-                "write it as 'ip link' shows it");
+                "write it as 'ip link' shows it; for a port of an OpenFlow switch, write its number");
 }
 
 void yaml_reader::device_or_card(const value& v, std::string& out) {

@@ -65,6 +65,8 @@ public:
   /// The same; 0.0.0.0 and :: mean every address of the machine.
   void listen_endpoint(const value& v, endpoint& out) { read_endpoint(v, true, "127.0.0.1:9100", out); }
   void collector_endpoint(const value& v, endpoint& out) { read_endpoint(v, false, "10.255.0.50:4739", out); }
+  void switch_endpoint(const value& v, endpoint& out) { read_endpoint(v, false, "10.255.0.5:6653", out); }
+  void controller_endpoint(const value& v, endpoint& out) { read_endpoint(v, true, "10.255.0.11:6653", out); }
   /// A port or a range of them.
   void port_range(const value& v, dataplane::l4_port_range& out);
   /// Counts the rules that the matches `v` expand to. False once the file has more than `max_file_values` of them,

@@ -50,6 +50,8 @@ expected<void, std::string> check_addresses(const node_config& self) {
   auto addresses = self.api_addresses();
   if (self.has(role::lisp))
     addresses.insert(addresses.end(), self.lisp_listen.begin(), self.lisp_listen.end());
+  if (self.openflow && self.openflow->listen)
+    addresses.push_back(self.openflow->listen->address);
   for (const auto& address : addresses) {
     socket_address name{address, 0};
     const descriptor probe{::socket(name.storage.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0)};
