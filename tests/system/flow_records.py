@@ -138,7 +138,8 @@ def check_metrics(report):
     counted = re.findall(r"^(glocal_(?:edge|store_client|actor)_\w+_duration_seconds)_count.* [1-9]\d*$", texts[0], re.M)
     report.check(len(set(counted)) == 4, "latencies are histograms", sorted(set(counted)))
     exported = set(re.findall(r"^glocal_\w+", "".join(texts), re.M))
-    absent_here = {"glocal_edge_port_link_up", "glocal_node_certificate_expiry_timestamp_seconds", "glocal_actor_restarts_total"}
+    absent_here = {"glocal_edge_port_link_up", "glocal_node_certificate_expiry_timestamp_seconds", "glocal_actor_restarts_total",
+                   "glocal_edge_switch_connected"}
     unknown = set(re.findall(r"glocal_\w+", ALERTS.read_text())) - exported - absent_here
     report.check(not unknown, "the alert rules ask for what nodes export", unknown)
     for arguments, text in ((["check", "metrics"], texts[0]), (["check", "rules", ALERTS], ""),

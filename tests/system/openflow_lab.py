@@ -13,7 +13,7 @@ import sys
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts" / "demo.d"))
 
 from figure3 import CLUSTER, CONFIG, EDGES, GOOD  # noqa: E402
-from lab import (GLOCAL, await_edges, edited, eventually, glocal, glocal_json, in_host, interface_counters, run_as_user,  # noqa: E402
+from lab import (GLOCAL, await_edges, edited, eventually, glocal, glocal_json, in_host, interface_counters,  # noqa: E402
                  run_scenario, status_by_node)
 from ovs import Switch, with_switches  # noqa: E402
 
@@ -252,6 +252,8 @@ def run(report, directory):
     glocal("up", file)
     await_edges(EDGES, "web")
     report.check_eventually(lambda: glocal("status").stdout.count("ports, overlay") == len(EDGES), "the status shows each session")
+    exported = re.findall(r"^glocal_edge_switch_connected\S* 1$", glocal("metrics", "--node", "dc1").stdout, re.M)
+    report.check(exported, "so does the metric that the alert asks for", exported)
     traffic = Traffic()
     try:
         check_headers(report, traffic)
@@ -266,4 +268,4 @@ def run(report, directory):
 
 
 if __name__ == "__main__":
-    sys.exit(run_as_user(__file__) if "--as-user" in sys.argv else run_scenario(run, CLUSTER))
+    sys.exit(run_scenario(run, CLUSTER))
