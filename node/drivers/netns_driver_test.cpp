@@ -82,7 +82,7 @@ void send(const vnf_arm& arm, const std::string& source, const std::string& dest
 
 /// The signal is sent at once; the kernel ends the processes in its own time.
 void kill_all_of(const netns_driver& driver, const std::string& name) {
-  shell("kill -9 $(ip netns pids vnf-" + name + ")");
+  shell("kill -9 $(ip netns pids vnf-" + name + ") || true"); // the first may take the others along
   for (const auto end = std::chrono::steady_clock::now() + std::chrono::seconds{5};
        driver.alive(name) && std::chrono::steady_clock::now() < end;)
     std::this_thread::yield();
