@@ -28,6 +28,9 @@ std::span<const lookup_kernel> find_kernels() noexcept {
   // Its file is compiled with BMI2, so that the compiler may use that set anywhere in it.
   if (avx2 && bmi2)
     found[count++] = kernels::avx2_without_pext;
+#ifdef __SANITIZE_THREAD__
+  count = 0; // it can't follow reads of whole vectors, of which a writer may change one word atomically
+#endif
   found[count++] = kernels::baseline;
   return std::span{found}.first(count);
 }

@@ -219,8 +219,6 @@ TEST_CASE("readers see all of a transaction or nothing of it", "[threads]") {
     all.push_back(one);
   }
   const auto table = std::move(rule_table::make(all)).value();
-  // ThreadSanitizer can't follow reads of whole vectors.
-  table->use(lookup_kernels().back());
   std::atomic<bool> stop{false};
   std::atomic<std::uint64_t> bursts{0}, torn{0}, missed{0}, backwards{0};
   std::vector<std::unique_ptr<rule_table::reader>> readers;
