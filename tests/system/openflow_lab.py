@@ -153,7 +153,14 @@ def check_resteering(report, traffic):
     await_carried("dc1", ports)
     eventually(lambda: len(switch.flows()) == 2 * FLOWS, "each has its two entries")
     busiest = max(("opt-1", "opt-2"), key=lambda name: interface_counters(name, "in")["rx_packets"])
-    before, changes = {entry.cookie: entry.age_s for entry in switch.flows()}, switch.offload()["switch"]["changes"]
+
+    def births():
+        """When each flow's entry was last written, in seconds after the oldest entry of all."""
+        entries = switch.entries()
+        oldest = max(entry.age_s for entry in entries)
+        return {entry.cookie: oldest - entry.age_s for entry in entries if entry.is_of_a_flow()}
+
+    before, changes = births(), switch.offload()["switch"]["changes"]
     glocal("vnf", "drain", busiest)
 
     def is_left():
@@ -162,8 +169,9 @@ def check_resteering(report, traffic):
         return interface_counters(busiest, "in")["rx_packets"] - received < FLOWS
 
     eventually(is_left, f"the flows have left {busiest}", 60)
-    after = {entry.cookie: entry.age_s for entry in switch.flows()}
-    report.check(after.keys() == before.keys() and all(after[cookie] > before[cookie] for cookie in before),
+    after = births()
+    report.check(after.keys() == before.keys() and all(abs(after[cookie] - before[cookie]) < 0.5 for cookie in before)
+                 and switch.offload()["switch"]["changes"] - changes < FLOWS,
                  "re-steering writes no flow's entry at the edge before",
                  f"{len(after)} entries; {switch.offload()['switch']['changes'] - changes} changes, with the renewals of gates")
     punted = switch.received()[1]
