@@ -2,9 +2,9 @@
 // Something faster than the lcore that takes over the exact-match stage for established flows: the hardware switch of
 // the paper's Figure 4. It is a cache of the lcore's decisions. It gets finished actions, never rules.
 //
-// An offload executes an entry only on whole TCP and UDP packets without IP options, extension headers or fragments,
-// with a right header checksum and a TTL above 1, that fit the action's MTU, have no SYN, FIN or RST, and whose outer
-// ECN field, if any, is the inner one's. It hands every other packet to the lcore, so losing it costs only speed.
+// An entry is for whole TCP and UDP packets without IP options, extension headers, fragments, SYN, FIN or RST, with a
+// right header checksum, a TTL above 1 and no other outer ECN field than the inner one, that fit the action's MTU. An
+// offload hands all others to the lcore, as far as it can match them (docs/openflow.md). Losing it costs only speed.
 //
 // Invariants: when a call that stops or revokes returns, no later packet follows those entries; a switch at the other
 // end of a session takes a round trip more. No entry outlives the last renew().

@@ -57,7 +57,7 @@ void add_ports(exposition& out, const status_sources& node) {
     for (const auto& port : node.ports)
       out.add({{"port", port.name}, {"kind", port.kind}}, (node.counters->ports[port.id].*which).value());
   };
-  out.family("glocal_edge_port_link_up", "gauge", "1 while the card of a port has a link; other ports are left out.");
+  out.family("glocal_edge_port_link_up", "gauge", "1 while a port on a card or an OpenFlow switch has a link.");
   for (const auto& port : node.ports)
     if (const auto is_up = port.has_link())
       out.add({{"port", port.name}, {"kind", port.kind}}, std::uint64_t{*is_up ? 1u : 0u});

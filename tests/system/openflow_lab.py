@@ -115,6 +115,17 @@ def check_trace_and_capture(report, directory):
     walks = [json.dumps(packet) for packet in glocal_json("trace", "--live", "udp 10.1.0.7:1001 > any", "--count", 3)["packets"]]
     report.check(len(walks) == 3 and all("fw-1.out" in walk and "by internet" in walk for walk in walks),
                  "a trace follows an offloaded flow through its functions to its last port", f"{len(walks)} packets")
+
+    def has_gates():
+        return any("hard_timeout" in entry.text for entry in Switch("dc1").entries())
+
+    eventually(has_gates, "the gates are open again")
+    with subprocess.Popen([GLOCAL, "trace", "--live", "udp any > any:1", "--at", "sub-edge", "--for", "1min"], stdout=subprocess.DEVNULL,
+                          stderr=subprocess.PIPE, text=True) as waiting:
+        began = waiting.stderr.readline()
+        report.check(began.startswith("tracing") and not has_gates(), "other switches pause before a trace begins", began.strip())
+        waiting.terminate()
+    report.check_eventually(has_gates, "and go on when it ends")
     await_carried("dc1", (1001,))
     file = directory / "flow.pcapng"
     glocal("capture", "udp 10.1.0.7:1001 > any", "--for", "2s", "-w", file)

@@ -62,7 +62,7 @@ public:
     error_reply error;
   };
 
-  /// Of a former process; a switch that lists more of them is not believed.
+  /// Unknown entries that are kept from one list. Further ones are deleted after a later list.
   static constexpr std::size_t max_inherited = std::size_t{1} << 20;
 
   /// @param owner its low 24 bits name the edge. @param seed differs from that of a former process.
