@@ -19,6 +19,8 @@ from testbed.waiting import Failure, eventually
 
 NOBODY = 65534
 PROGRAMS = Path(__file__).with_name("programs")
+# Not packets of any flow: IPv6 and multicast chatter of the kernels at the other ends of the links.
+HARMLESS_DROPS = {"unsupported_ethertype", "martian_source", "martian_destination", "spoofed_source", "multicast", "not_for_us"}
 
 
 def _namespaces_and_links() -> list[str]:
@@ -125,6 +127,12 @@ class Lab:
         """What `status` says of that edge; empty while it does not answer."""
         return dict(self.nodes()[name].get("edge", {}))
 
+    def drops(self) -> dict[str, int]:
+        """The packets that edges have dropped, by "REASON at EDGE", without the harmless ones. All edges must answer."""
+        nodes = self.nodes()
+        return {f"{reason} at {name}": count for name in self.file.names("edge") for reason, count in nodes[name]["edge"]["drops"].items()
+                if count and reason not in HARMLESS_DROPS}
+
     def instance(self, name: str) -> Entry:
         """Its row of `vnf instances`; empty if there is none."""
         return next((row for row in self.glocal.json("vnf", "instances")["instances"] if row["name"] == name), {})
@@ -179,6 +187,16 @@ class Lab:
         before = starts()
         self[node].run("kill", "-USR2", self.nodes()[node]["pid"])
         eventually(lambda: starts() > before and (not until_ready or self.nodes()[node].get("ready")), f"{node} has reloaded", 60)
+
+    def kill(self, node: str, *lost_files: str) -> None:
+        """SIGKILL, and waits until the node is back. It finds these files of the run directory gone; they may be patterns."""
+        pid = self.nodes()[node]["pid"]
+        removal = f"kill -STOP {pid}; rm -r {' '.join(lost_files)}; " if lost_files else ""
+        self[node].run("sh", "-ec", f"cd {self.run_directory}; {removal}kill -KILL {pid}")
+        self.await_restart(node, pid)
+
+    def await_restart(self, node: str, former_pid: int) -> None:
+        eventually(lambda: (now := self.nodes()[node]).get("ready") and now["pid"] != former_pid, f"{node} is back", 60)
 
     def daemons(self) -> list[int]:
         """The ids, as this machine sees them, of all processes `glocald` of the cluster."""

@@ -21,8 +21,6 @@ MALICIOUS_REQUESTS = 4
 CURL_TIMED_OUT = 28
 FIREWALLS, OPTIMISERS = ("fw-1", "fw-2"), ("opt-1", "opt-2")
 DECIDER = "sub-edge"
-# Not packets of the flows: IPv6 and multicast chatter of the kernels at the other ends of the links.
-HARMLESS_DROPS = {"unsupported_ethertype", "martian_source", "martian_destination", "spoofed_source", "multicast", "not_for_us"}
 # One connection. The body goes to a file of its own, so that the checksum is of what arrived.
 FETCH = f"""#!/bin/sh
 body="$(dirname "$0")/body.$1"
@@ -122,9 +120,8 @@ def check_malicious_site(lab: Lab, report: Report, web: WebServer) -> None:
 
 def check_edges(lab: Lab, report: Report) -> None:
     edges = edges_of(lab)
-    unexplained = {name: {reason: count for reason, count in edge["drops"].items() if count and reason not in HARMLESS_DROPS}
-                   for name, edge in edges.items()}
-    report.check(not any(unexplained.values()), "no edge dropped a packet of the flows", f"{unexplained}")
+    drops = lab.drops()
+    report.check(not drops, "no edge dropped a packet of the flows", drops)
     decider, hits = edges[DECIDER], sum(edge["exact_hits"] for edge in edges.values())
     packets = max(1, hits + sum(edge["exact_misses"] for edge in edges.values()))
     report.figure("flow set-up, packet-in to programmed, p50 / p99", f"{decider['setup_p50_us']:.0f} / {decider['setup_p99_us']:.0f} us")
