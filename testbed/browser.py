@@ -4,14 +4,14 @@ import contextlib
 import os
 import pathlib
 import shutil
-import signal
-import subprocess
 from collections.abc import Iterator
 from typing import Any
 
-from lab import GLOCAL, Failure, eventually
 from selenium.webdriver import Chrome, ChromeOptions
 from selenium.webdriver.chrome.service import Service
+
+from testbed.lab import Lab
+from testbed.waiting import eventually
 
 LAPTOP = {"width": 1366, "height": 768, "deviceScaleFactor": 1, "mobile": False}
 # The browser is to ask no host but the console.
@@ -20,16 +20,10 @@ FLAGS = ("--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--d
 
 
 @contextlib.contextmanager
-def console(*options: str) -> Iterator[str]:
+def console(lab: Lab, *options: object) -> Iterator[str]:
     """Yields the address that `glocal ui` prints."""
-    with subprocess.Popen([GLOCAL, "ui", *options], stdout=subprocess.PIPE, text=True) as process:
-        try:
-            address = process.stdout.readline().strip() if process.stdout else ""
-            if not address:
-                raise Failure(f"glocal ui: exit {process.wait()}")
-            yield address
-        finally:
-            process.send_signal(signal.SIGINT)
+    with lab.start("ui", *options, stderr=None) as program:
+        yield program.line()
 
 
 class Page:
@@ -57,7 +51,7 @@ class Page:
         script = """const found = [...document.querySelectorAll(arguments[0])].find(e => e.textContent.includes(arguments[1]));
                     found?.click();
                     return Boolean(found);"""
-        eventually(lambda: self.driver.execute_script(script, selector, text), f"the page has {selector} with '{text}'")
+        eventually(lambda: bool(self.driver.execute_script(script, selector, text)), f"the page has {selector} with '{text}'")
 
     def type(self, selector: str, keys: str) -> None:
         eventually(lambda: self.shows(selector), f"the page has {selector}")
