@@ -12,6 +12,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
+from testbed.api import Api
 from testbed.cluster_file import ClusterFile, Entry
 from testbed.command_line import TOOLS, CommandLine, Done
 from testbed.host import Host, Program
@@ -140,6 +141,9 @@ class Lab:
     def actor(self, name: str, node: str) -> Entry:
         """The state that `actors show` prints."""
         return dict(self.glocal.json("actors", "show", name, "--node", node)["actors"][0]["state"])
+
+    def api(self, node: str) -> Api:
+        return Api(self.run_directory / f"{node}.sock")
 
     def log(self, node: str) -> str:
         return (self.run_directory / f"{node}.log").read_text()
