@@ -34,6 +34,13 @@ class CommandLine:
             raise Failure(f"glocal {' '.join(map(str, arguments))}: exit {done.returncode}\n{done.stderr or done.stdout}")
         return done
 
+    def exits(self, code: int, *arguments: object, **options: Any) -> Done:
+        """Raises Failure for any other exit code."""
+        done = self(*arguments, check=False, **options)
+        if done.returncode != code:
+            raise Failure(f"glocal {' '.join(map(str, arguments))}: exit {done.returncode}, not {code}\n{done.stdout}{done.stderr}")
+        return done
+
     def succeeds(self, *arguments: object, **options: Any) -> bool:
         return self(*arguments, check=False, **options).returncode == 0
 

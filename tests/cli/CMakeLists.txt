@@ -6,19 +6,10 @@ function(glocal_cli_test name label)
     ENVIRONMENT "GLOCAL=$<TARGET_FILE:glocal>;FIGURE3=${CMAKE_SOURCE_DIR}/configs/figure3.yaml;SCHEMA=${CMAKE_SOURCE_DIR}/configs/cluster.schema.json;LISP_SAMPLES=$<TARGET_FILE:lisp_samples>;LISP_CAPTURES=${CMAKE_SOURCE_DIR}/dataplane/lisp/testing/captures")
 endfunction()
 
-# Not `unit`: the sanitizer builds make the unit programs only.
-glocal_cli_test(cli_check_test cli check_test.py)
-glocal_cli_test(cli_first_steps_test cli first_steps_test.py)
-glocal_cli_test(cli_certs_test cli certs_test.py)
 glocal_cli_test(cli_cluster_test netns cluster_test.py)
 # The same as an ordinary user, when it is root that tests.
 glocal_cli_test(cli_cluster_user_test netns cluster_test.py --as-user)
-glocal_cli_test(cli_many_nodes_test cli many_nodes_test.py)
-glocal_cli_test(cli_replay_test cli replay_test.py)
-glocal_cli_test(cli_service_trial_test cli service_trial_test.py)
-glocal_cli_test(lisp_decode_test cli lisp_decode_test.py)
 # Other implementations: their decoder, their map server.
-glocal_cli_test(lisp_tshark_test cli lisp_tshark_test.py)
 glocal_cli_test(lisp_query_test netns lisp_query_test.py)
 
 add_test(NAME cli_lone_node COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/lone_node_test.py $<TARGET_FILE:glocald>)

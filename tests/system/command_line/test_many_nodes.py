@@ -1,6 +1,4 @@
-#!/usr/bin/python3
-"""Commands with a provider's number of nodes, some of which are slow. One server stands in for them all, each at an address of its own.
-Environment: GLOCAL, the program."""
+"""Commands with a provider's number of nodes, some of which are slow. One server stands in for them all, each at an address of its own."""
 
 import base64
 import collections
@@ -17,7 +15,12 @@ import time
 import unittest
 import urllib.parse
 
-GLOCAL = os.environ["GLOCAL"]
+import pytest
+
+from testbed import ClusterFile, CommandLine, Program
+
+pytestmark = pytest.mark.quick
+
 # More than are asked at once.
 ADDRESSES = {f"e{number:03}": str(ipaddress.ip_address("127.1.0.1") + number) for number in range(300)}
 NAMES = {address: name for name, address in ADDRESSES.items()}
@@ -27,13 +30,15 @@ SESSION, PAGE = 7, 1000
 
 
 def cluster_file(port):
-    lines = ["cluster: many", "management: 127.0.0.0/8", "underlay: {routers: [r]}", "nodes:"]
-    for number, (name, address) in enumerate(ADDRESSES.items()):
-        lines.append(f"  - {{name: {name}, roles: [edge], control: '{address}:7400', api: {{listen: '{address}:{port}'}},"
-                     f" underlay: {{router: r, rloc: 'fd00:{number + 1}::2/64', gateway: 'fd00:{number + 1}::1'}}}}")
-    lines.append(f"  - {{name: s1, roles: [store, mano], control: '127.2.0.1:7400', api: {{listen: '127.2.0.1:{port}'}}}}")
-    lines.append(f"  - {{name: s2, roles: [store], control: '127.2.0.2:7400', api: {{listen: '127.2.0.2:{port}'}}}}")
-    return "\n".join(lines) + "\n"
+    def at(address):
+        return {"control": f"{address}:7400", "api": {"listen": f"{address}:{port}"}}
+
+    file = ClusterFile.empty("many", management="127.0.0.0/8")
+    for name, address in ADDRESSES.items():
+        file.add_edge(name, **at(address))
+    file.add_store("s1", **at("127.2.0.1"))
+    file.add_store("s2", ["store"], **at("127.2.0.2"))
+    return file.text()
 
 
 class Node(http.server.BaseHTTPRequestHandler):
@@ -91,14 +96,12 @@ class ManyNodes(unittest.TestCase):
         self.addCleanup(self.nodes.shutdown)
         self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (self.directory / "cluster.yaml").write_text(cluster_file(self.nodes.server_port))
+        self.command_line = CommandLine(GLOCAL_RUN_DIR=self.directory / "run")
 
     def glocal(self, answer, *words, expect=0):
         self.nodes.answer = answer
         self.nodes.asked.clear()
-        done = subprocess.run([GLOCAL, *words, "--cluster", self.directory / "cluster.yaml"], text=True, capture_output=True, timeout=240,
-                              env=os.environ | {"GLOCAL_RUN_DIR": str(self.directory / "run")})
-        self.assertEqual(done.returncode, expect, done.stderr)
-        return done.stdout
+        return self.command_line.exits(expect, *words, "--cluster", self.directory / "cluster.yaml", timeout=240).stdout
 
     def test_a_slow_node_keeps_no_other_from_being_asked(self):
         in_vain = []
@@ -190,7 +193,7 @@ class ManyNodes(unittest.TestCase):
             self.glocal(usual, "service", "apply", file, expect=3)
 
     def test_an_argument_that_is_no_text_is_refused(self):
-        self.glocal(usual, "service", "rm", b"caf\xe9", expect=2)
+        self.glocal(usual, "service", "rm", os.fsdecode(b"caf\xe9"), expect=2)
 
     def test_a_log_level_that_is_refused_is_no_success(self):
         self.nodes.status = lambda asked: 403 if asked.node == FIRST else 200
@@ -199,11 +202,9 @@ class ManyNodes(unittest.TestCase):
 
     def test_a_watched_list_reaches_a_pipe_at_once(self):
         self.nodes.answer = lambda asked: {"subscribers": []}
-        with subprocess.Popen([GLOCAL, "lisp", "subscribers", "--watch", "-o", "json", "--cluster", self.directory / "cluster.yaml"],
-                              stdout=subprocess.PIPE, env=os.environ | {"GLOCAL_RUN_DIR": str(self.directory / "run")}) as watch:
-            readable = select.select([watch.stdout], [], [], PATIENCE_S)[0]
-            watch.terminate()
-        self.assertTrue(readable)
+        words = self.command_line.words("lisp", "subscribers", "--watch", "-o", "json", "--cluster", self.directory / "cluster.yaml")
+        with Program(words, env=self.command_line.environment, stderr=None) as watch:
+            self.assertTrue(select.select([watch.stdout], [], [], PATIENCE_S)[0])
 
     def test_a_packet_that_waits_is_traced_to_its_end(self):
         steps = {turn: [step(FIRST) | {"who": "lcore", "what": what, "at_ns": turn}] for turn, what in ((1, "held"), (8, "dropped"))}
@@ -241,7 +242,3 @@ class ManyNodes(unittest.TestCase):
         self.addCleanup(over.set)
         self.nodes.handle_error = lambda *_: None  # nobody listens when it goes on
         self.restore(1, lambda asked: first.setdefault("node", asked.node) == asked.node and over.wait() and 503)
-
-
-if __name__ == "__main__":
-    unittest.main()

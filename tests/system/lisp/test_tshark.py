@@ -1,23 +1,22 @@
-#!/usr/bin/python3
 """tshark reads in our LISP messages what we wrote into them, for all that it can decode; and our decoder and tshark agree on
-what Open Overlay Router wrote. Environment: GLOCAL, the program; LISP_SAMPLES, the program that writes one message of each
-kind; LISP_CAPTURES, the directory of captures."""
+what Open Overlay Router wrote."""
 
 import ipaddress
 import json
-import os
-import pathlib
 import shutil
 import subprocess
-import sys
 import tempfile
 import unittest
 import xml.etree.ElementTree as xml
 
-GLOCAL = os.environ["GLOCAL"]
-SAMPLES = os.environ["LISP_SAMPLES"]
-CAPTURES = pathlib.Path(os.environ["LISP_CAPTURES"])
-SKIPPED = 77
+import pytest
+
+from testbed import TOOLS, TOP, CommandLine
+
+pytestmark = [pytest.mark.quick, pytest.mark.skipif(not shutil.which("tshark"), reason="needs tshark, which scripts/setup installs")]
+
+SAMPLES = TOOLS.parent / "dataplane" / "lisp" / "lisp_samples"  # writes one message of each kind
+CAPTURES = TOP / "dataplane" / "lisp" / "testing" / "captures"
 
 TYPES = {"Map-Request": 1, "Map-Reply": 2, "Map-Register": 3, "Map-Notify": 4, "Map-Notify-Ack": 5, "Info-Request": 7, "Info-Reply": 7,
          "Encapsulated Control Message": 8}
@@ -52,7 +51,7 @@ def by_tshark(capture):
 
 
 def by_glocal(capture):
-    done = subprocess.run([GLOCAL, "lisp", "decode", capture, "-o", "json"], capture_output=True, text=True)
+    done = CommandLine()("lisp", "decode", capture, "-o", "json", check=False)
     return [packet["message"] for packet in json.loads(done.stdout)["packets"] if "message" in packet], done.returncode
 
 
@@ -167,10 +166,3 @@ class TsharkTest(unittest.TestCase):
                     self.compare(message, fields, True)
                     compared += 1
         self.assertEqual(compared, 55)
-
-
-if __name__ == "__main__":
-    if shutil.which("tshark") is None:
-        print("skipped: tshark is not installed; scripts/setup installs it")
-        sys.exit(SKIPPED)
-    unittest.main(verbosity=2)

@@ -1,6 +1,4 @@
-#!/usr/bin/python3
-"""`glocal check`, usage and exit codes: what needs no namespaces. Environment: GLOCAL, the program; FIGURE3, the cluster
-file; SCHEMA, the JSON schema beside it."""
+"""`glocal check`, usage and exit codes: what needs no namespaces."""
 
 import json
 import os
@@ -11,13 +9,16 @@ import tempfile
 import unittest
 
 import jsonschema
-import yaml
+import pytest
+
+from testbed import GLOCAL, TOP, ClusterFile, CommandLine
+
+pytestmark = pytest.mark.quick
 
 HERE = pathlib.Path(__file__).resolve().parent
-GLOCAL = os.environ["GLOCAL"]
-FIGURE3 = os.environ["FIGURE3"]
-SCHEMA = json.loads(pathlib.Path(os.environ["SCHEMA"]).read_text())
-takes_address_limit = unittest.skipIf(re.search(rb"__[at]san_init", pathlib.Path(GLOCAL).read_bytes()), "a sanitizer reserves terabytes")
+FIGURE3 = TOP / "configs" / "figure3.yaml"
+SCHEMA = json.loads((TOP / "configs" / "cluster.schema.json").read_text())
+takes_address_limit = unittest.skipIf(re.search(rb"__[at]san_init", GLOCAL.read_bytes()), "a sanitizer reserves terabytes")
 
 EVERY_SECTION = """\
 cluster: lab
@@ -68,7 +69,7 @@ SECTIONS = {"cluster: lab": None, "links:": "underlay", "between:": "link", "cap
 
 
 def glocal(*arguments, **environment):
-    return subprocess.run([GLOCAL, *arguments], text=True, capture_output=True, timeout=60, cwd=HERE, env={**os.environ, **environment})
+    return CommandLine(**environment)(*arguments, check=False, cwd=HERE)
 
 
 def check_text(text):
@@ -124,9 +125,10 @@ class CheckTest(unittest.TestCase):
             self.assertEqual(os.listdir(directory), [])
 
     def test_devices_of_real_machines_are_not_for_up(self):
-        text = pathlib.Path(FIGURE3).read_text().replace("router: core, rloc: 172.16.1.2/30", "interface: eth0, rloc: 172.16.1.2/30")
+        cluster = ClusterFile.shipped("figure3")
+        cluster.node("sub-edge")["underlay"] = {"interface": "eth0", "rloc": "172.16.1.2/30", "gateway": "172.16.1.1"}
         with tempfile.NamedTemporaryFile("w", suffix=".yaml") as file:
-            file.write(text)
+            file.write(cluster.text())
             file.flush()
             done = glocal("up", file.name)
             self.assertEqual(done.returncode, 2)
@@ -176,8 +178,4 @@ class SchemaTest(unittest.TestCase):
 
     def test_the_shipped_file_conforms_to_the_schema(self):
         jsonschema.Draft7Validator.check_schema(SCHEMA)
-        jsonschema.validate(yaml.safe_load(pathlib.Path(FIGURE3).read_text()), SCHEMA)
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)
+        jsonschema.validate(ClusterFile.shipped("figure3"), SCHEMA)

@@ -1,15 +1,17 @@
-#!/usr/bin/python3
-"""What a newcomer meets: `glocal init`, typing errors, files as people write them, and what is installed beside the programs.
-Environment: GLOCAL, the program."""
+"""What a newcomer meets: `glocal init`, typing errors, files as people write them, and what is installed beside the programs."""
 
-import os
 import pathlib
 import re
 import subprocess
 import tempfile
 import unittest
 
-GLOCAL = os.environ["GLOCAL"]
+import pytest
+
+from testbed import CommandLine
+
+pytestmark = pytest.mark.quick
+
 MATCH = "{protocol: [udp, tcp], source: 10.1.0.0/24, destination_ports: dns}"
 
 
@@ -18,8 +20,7 @@ class FirstStepsTest(unittest.TestCase):
         self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
 
     def glocal(self, *words):
-        return subprocess.run([GLOCAL, *words], capture_output=True, text=True, timeout=60, cwd=self.directory,
-                              env={**os.environ, "GLOCAL_RUN_DIR": str(self.directory / "run")})
+        return CommandLine(GLOCAL_RUN_DIR=self.directory / "run")(*words, check=False, cwd=self.directory)
 
     def check_lab(self, before, after):
         text = self.glocal("init", "lab", "-").stdout
@@ -78,7 +79,3 @@ class FirstStepsTest(unittest.TestCase):
         self.assertEqual(completed("flow", "sh"), ["show"])
         self.assertEqual(completed("up", "x.yaml", "--ti"), ["--timeout"])
         self.assertEqual(completed("up", ""), [])
-
-
-if __name__ == "__main__":
-    unittest.main()

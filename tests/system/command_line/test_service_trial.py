@@ -1,20 +1,23 @@
-#!/usr/bin/python3
-"""`glocal service test`, and what `check` says of scripts. Environment: GLOCAL, the program; FIGURE3, a cluster file."""
+"""`glocal service test`, and what `check` says of scripts."""
 
 import json
-import os
 import pathlib
-import subprocess
 import tempfile
 import unittest
 
-FIGURE3 = pathlib.Path(os.environ["FIGURE3"])
-EXAMPLES = FIGURE3.parents[1] / "examples" / "policies"
+import pytest
+
+from testbed import TOP, ClusterFile, CommandLine
+
+pytestmark = pytest.mark.quick
+
+FIGURE3 = TOP / "configs" / "figure3.yaml"
+EXAMPLES = TOP / "examples" / "policies"
 PREMIUM = EXAMPLES / "web.yaml"
 
 
 def glocal(*arguments):
-    return subprocess.run([os.environ["GLOCAL"], *map(str, arguments)], text=True, capture_output=True, timeout=60, cwd="/")
+    return CommandLine()(*arguments, check=False, cwd="/")
 
 
 def tried(*arguments):
@@ -30,6 +33,7 @@ class ServiceTest(unittest.TestCase):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
 
     def cluster_with(self, script):
+        """Edited as text, since errors name its columns."""
         if script is not None:
             (self.folder / "mine.lua").write_bytes(script)
         file = self.folder / "cluster.yaml"
@@ -49,8 +53,9 @@ class ServiceTest(unittest.TestCase):
         self.assertTrue(120 < counts["firewall-1"] < 280, counts)  # a /28 of the /24
 
     def test_a_script_sees_the_loads_delays_and_failures_that_are_given(self):
-        file = self.folder / "web.yaml"
-        file.write_text(PREMIUM.read_text().replace("premium.lua", str(EXAMPLES / "nearest.lua")))
+        file, web = self.folder / "web.yaml", ClusterFile.read(PREMIUM)
+        web.service("web")["policy"]["file"] = EXAMPLES / "nearest.lua"
+        file.write_text(web.text())
         links = ["--flows", 1, "--edge", "edge-1", "--delay", "edge-1:edge-2=9ms", "--delay", "edge-1:edge-3=2.5ms"]
         self.assertEqual(chosen(file, *links)["firewall-1"], 1)
         self.assertEqual(chosen(file, *links, "--down", "firewall-1")["firewall-3"], 1)
@@ -80,7 +85,3 @@ class ServiceTest(unittest.TestCase):
             with self.subTest(options):
                 done = glocal("service", "test", FIGURE3, *options)
                 self.assertEqual((done.returncode, done.stdout), (2, ""))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,22 +1,24 @@
-#!/usr/bin/python3
-"""`glocal replay` as a user meets it: captures, pipes, output files, exit codes. Environment: GLOCAL, the program;
-FIGURE3, the cluster file."""
+"""`glocal replay` as a user meets it: captures, pipes, output files, exit codes."""
 
 import bz2
 import gzip
 import json
 import lzma
-import os
 import pathlib
 import re
 import socket
 import struct
-import subprocess
 import tempfile
 import unittest
 
-GLOCAL = os.environ["GLOCAL"]
-FIGURE3 = os.environ["FIGURE3"]
+import pytest
+
+from testbed import TOP, ClusterFile, CommandLine
+
+pytestmark = pytest.mark.quick
+
+FIGURE3 = TOP / "configs" / "figure3.yaml"
+glocal = CommandLine()
 
 
 def checksum(data):
@@ -54,11 +56,18 @@ CAPTURE = pcap((0, REQUEST), (0.01, frame("203.0.113.9", "10.1.0.7", 80, 51514, 
 
 
 def replay(capture, *words, edge="sub-edge", config=FIGURE3):
-    return subprocess.run([GLOCAL, "replay", "-", "--config", config, "--edge", edge, *map(str, words)],
-                          input=capture, capture_output=True, timeout=60)
+    return glocal("replay", "-", "--config", config, "--edge", edge, *words, input=capture, text=False, check=False)
 
 
 class ReplayTest(unittest.TestCase):
+    def setUp(self):
+        self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.cluster = ClusterFile.shipped("figure3")
+
+    def written(self):
+        (self.directory / "cluster.yaml").write_text(self.cluster.text())
+        return self.directory / "cluster.yaml"
+
     def test_each_packet_has_a_line_and_all_have_a_sum(self):
         done = replay(CAPTURE)
         self.assertEqual(done.returncode, 0, done.stderr)
@@ -79,7 +88,7 @@ class ReplayTest(unittest.TestCase):
 
     def test_the_line_of_the_rule_is_that_of_the_file(self):
         place = re.search(r"figure3\.yaml:(\d+)", replay(CAPTURE).stdout.decode())
-        line = pathlib.Path(FIGURE3).read_text().splitlines()[int(place[1]) - 1]
+        line = FIGURE3.read_text().splitlines()[int(place[1]) - 1]
         self.assertIn("protocol: tcp", line)
 
     def test_json_has_every_step(self):
@@ -97,10 +106,8 @@ class ReplayTest(unittest.TestCase):
         self.assertEqual(done["summary"]["elsewhere"], 1)
 
     def test_a_central_service_is_decided_by_an_imagined_mano(self):
-        with tempfile.TemporaryDirectory() as directory:
-            config = pathlib.Path(directory, "central.yaml")
-            config.write_text(pathlib.Path(FIGURE3).read_text().replace("policy: least-loaded", "decide: central"))
-            shown = replay(CAPTURE, "--steps", config=config).stdout.decode()
+        self.cluster.service("web")["decide"] = "central"
+        shown = replay(CAPTURE, "--steps", config=self.written()).stdout.decode()
         self.assertIn("by least-loaded at MANO store1", shown)
         self.assertIn("3 frames sent", shown)
 
@@ -108,10 +115,9 @@ class ReplayTest(unittest.TestCase):
         self.assertEqual(replay(CAPTURE, "--steps").stdout, replay(CAPTURE, "--steps").stdout)
 
     def test_what_leaves_is_a_capture_that_the_next_edge_takes(self):
-        with tempfile.TemporaryDirectory() as directory:
-            out = pathlib.Path(directory) / "left.pcap"
-            self.assertEqual(replay(CAPTURE, "--out", out).returncode, 0)
-            data = out.read_bytes()
+        out = self.directory / "left.pcap"
+        self.assertEqual(replay(CAPTURE, "--out", out).returncode, 0)
+        data = out.read_bytes()
         done = json.loads(replay(data, "-o", "json", edge="dc1").stdout)
         # The third tells the source of the last that its hops end: to a host, and so nothing for another edge.
         self.assertEqual([each["port"] for each in done["packets"]], ["underlay", "underlay", None])
@@ -121,29 +127,25 @@ class ReplayTest(unittest.TestCase):
 
     def with_matches(self, matches):
         """A cluster file with one more service."""
-        file = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "cluster.yaml")
-        service = f"  - {{name: odd, match: {json.dumps(matches)}, chain: [firewall]}}\n"
-        file.write_text(pathlib.Path(FIGURE3).read_text().replace("\nservices:\n", "\nservices:\n" + service))
-        return file
+        self.cluster["services"].insert(0, {"name": "odd", "match": matches, "chain": ["firewall"]})
+        return self.written()
 
     def test_a_vlan_that_no_classifier_takes_is_refused(self):
         self.assertIn(b"0 to 4094", replay(CAPTURE, config=self.with_matches([{"vlan": 4095}])).stderr)
 
     def test_rules_that_are_beyond_the_classifier_let_nothing_past(self):
         file = self.with_matches([{"protocol": "udp", "destination_ports": f"{1000 + i}-{40000 + i}"} for i in range(200)])
-        checked = subprocess.run([GLOCAL, "check", file], capture_output=True, timeout=120)
-        self.assertEqual(checked.returncode, 3)
-        self.assertIn(b"an edge's classifier can't hold the matches of tenant 0", checked.stderr)
+        self.assertIn("an edge's classifier can't hold the matches of tenant 0", glocal.exits(3, "check", file).stderr)
         done = replay(CAPTURE, config=file)
         self.assertIn(b"cannot install the services' match rules: tenant 0", done.stderr)
         self.assertIn(b"policy_drop", done.stdout)
         self.assertNotIn(b"forwarded", done.stdout)
 
     def test_the_capture_is_not_written_over(self):
-        both = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "x.pcap")
+        both = self.directory / "x.pcap"
         both.write_bytes(CAPTURE)
-        done = subprocess.run([GLOCAL, "replay", both, "--config", FIGURE3, "--edge", "sub-edge", "--out", both], capture_output=True, timeout=60)
-        self.assertEqual((done.returncode, both.read_bytes()), (2, CAPTURE))
+        glocal.exits(2, "replay", both, "--config", FIGURE3, "--edge", "sub-edge", "--out", both)
+        self.assertEqual(both.read_bytes(), CAPTURE)
 
     def test_a_full_disk_is_no_success(self):
         self.assertEqual(replay(CAPTURE, "--out", "/dev/full").returncode, 1)
@@ -178,10 +180,11 @@ class ReplayTest(unittest.TestCase):
         self.assertEqual(self.verdicts(capture), [("classifier", 1, "forwarded")])
 
     def test_later_fragments_come_back_from_a_function(self):
-        config = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "local.yaml")
-        config.write_text(pathlib.Path(FIGURE3).read_text().replace("node: dc1", "node: sub-edge").replace("protocol: tcp", "protocol: udp"))
+        for firewall in "fw-1", "fw-2":
+            self.cluster.instance(firewall)["node"] = "sub-edge"
+        self.cluster.service("web")["match"][0]["protocol"] = "udp"
         head = struct.pack("!HHHH", 5000, 80, 32, 0)
-        done = replay(pcap((0, piece(0, head + bytes(8), 1)), (0.1, piece(16, bytes(16), 0))), config=config)
+        done = replay(pcap((0, piece(0, head + bytes(8), 1)), (0.1, piece(16, bytes(16), 0))), config=self.written())
         self.assertEqual(done.stdout.count(b"forwarded to RLOC"), 2, done.stdout)
 
     def test_exit_codes(self):
@@ -201,7 +204,3 @@ class ReplayTest(unittest.TestCase):
             done = replay(CAPTURE, config=wrong.name)
         self.assertEqual(done.returncode, 3)
         self.assertIn(b"nodez", done.stderr)
-
-
-if __name__ == "__main__":
-    unittest.main()

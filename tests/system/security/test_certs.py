@@ -1,8 +1,6 @@
-#!/usr/bin/python3
-"""`glocal certs`, and what `check --node` and `doctor --node` say of the files a node needs. Environment: GLOCAL, the program."""
+"""`glocal certs`, and what `check --node` and `doctor --node` say of the files a node needs."""
 
 import json
-import os
 import pathlib
 import shutil
 import stat
@@ -10,7 +8,11 @@ import subprocess
 import tempfile
 import unittest
 
-GLOCAL = os.environ["GLOCAL"]
+import pytest
+
+from testbed import ClusterFile, CommandLine
+
+pytestmark = pytest.mark.quick
 
 CLUSTER = """\
 cluster: lab
@@ -40,9 +42,7 @@ class CertsTest(unittest.TestCase):
         (self.directory / "lab.yaml").write_text(CLUSTER)
 
     def glocal(self, *arguments, expect=0):
-        done = subprocess.run([GLOCAL, *arguments], text=True, capture_output=True, timeout=60, cwd=self.directory)
-        self.assertEqual(done.returncode, expect, f"glocal {' '.join(arguments)}\n{done.stdout}{done.stderr}")
-        return done
+        return CommandLine().exits(expect, *arguments, cwd=self.directory)
 
     def make_all(self):
         self.glocal("certs", "init", "lab.yaml", "--dir", "pki")
@@ -108,8 +108,10 @@ class CertsTest(unittest.TestCase):
             self.assertIn(f"Examples:\n  glocal certs {command}", self.glocal("certs", command, "--help").stdout)
 
     def test_the_keys_of_lisp_sites_are_looked_at(self):
-        sites = "lisp: {sites: [{name: a, prefixes: [192.168.0.0/16], keys: [{secret_file: a.key}]}]}\n"
-        (self.directory / "lab.yaml").write_text(CLUSTER.replace("[edge]", "[edge, lisp]") + sites)
+        file = ClusterFile.read(self.directory / "lab.yaml")
+        file.node("east")["roles"].append("lisp")
+        file["lisp"] = {"sites": [{"name": "a", "prefixes": ["192.168.0.0/16"], "keys": [{"secret_file": "a.key"}]}]}
+        (self.directory / "lab.yaml").write_text(file.text())
         self.make_all()
         self.assertIn("a.key: error: cannot be read", self.glocal("check", "--node", "east", "lab.yaml", expect=3).stderr)
 
@@ -123,7 +125,3 @@ class CertsTest(unittest.TestCase):
         text = subprocess.run(["openssl", "x509", "-noout", "-text", "-in", "west.crt"], cwd=self.pki, check=True, capture_output=True, text=True).stdout
         for part in ("CA:FALSE", "DNS:west.lab", "prime256v1", "ecdsa-with-SHA256"):
             self.assertIn(part, text)
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)

@@ -1,23 +1,24 @@
-#!/usr/bin/python3
-"""`glocal lisp decode` as a user meets it: files, pipes, hexadecimal, exit codes. Environment: GLOCAL, the program;
-LISP_CAPTURES, the directory of captures."""
+"""`glocal lisp decode` as a user meets it: files, pipes, hexadecimal, exit codes."""
 
 import json
-import os
-import pathlib
 import struct
 import subprocess
 import tempfile
 import unittest
 
-GLOCAL = os.environ["GLOCAL"]
-CAPTURES = pathlib.Path(os.environ["LISP_CAPTURES"])
+import pytest
+
+from testbed import GLOCAL, TOP, CommandLine
+
+pytestmark = pytest.mark.quick
+
+CAPTURES = TOP / "dataplane" / "lisp" / "testing" / "captures"
 CAPTURE = CAPTURES / "01-register-resolve-data.pcap"
 REQUEST = "10000001 1122334455667788 0000 0001 0a000302 0018 0001 c0a80200"
 
 
-def decode(*words, **options):
-    return subprocess.run([GLOCAL, "lisp", "decode", *map(str, words)], capture_output=True, timeout=60, **options)
+def decode(*words, text=False, **options):
+    return CommandLine()("lisp", "decode", *words, check=False, text=text, **options)
 
 
 def records(pcap):
@@ -100,7 +101,3 @@ class DecodeTest(unittest.TestCase):
             live.stdout.close()
             live.stdin.write(CAPTURE.read_bytes())
             live.wait(timeout=30)
-
-
-if __name__ == "__main__":
-    unittest.main(verbosity=2)
