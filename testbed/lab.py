@@ -199,6 +199,11 @@ class Lab:
         self[node].run("sh", "-ec", f"cd {self.run_directory}; {removal}kill -KILL {pid}")
         self.await_restart(node, pid)
 
+    def kill_for_good(self, node: str) -> None:
+        """SIGKILL, also for the process that would start the node again."""
+        pid = self.nodes()[node]["pid"]
+        self[node].sh(f"kill -KILL $(ps -o ppid= -p {pid}) {pid}", check=False)  # the first one's end may take the other along
+
     def await_restart(self, node: str, former_pid: int) -> None:
         eventually(lambda: (now := self.nodes()[node]).get("ready") and now["pid"] != former_pid, f"{node} is back", 60)
 
