@@ -1,6 +1,7 @@
 """The store of a lab under faults: a client that knows what was acknowledged, and the store nodes' own etcds."""
 
 import itertools
+import json
 import subprocess
 import threading
 
@@ -38,6 +39,18 @@ class SteadyWriter:
             raise Failure("no write was acknowledged")
         rows = self._glocal("scan", "user").stdout
         return [key for key in acknowledged if key not in rows]
+
+
+def keys(lab: Lab, table: str, *options: object) -> set[str]:
+    """Of all its rows; in base64 where a key is no text. `options` are those of `glocal scan`."""
+    done = lab.glocal("scan", table, *options, "-o", "json", check=False)
+    if done.returncode not in (0, 6):
+        raise Failure(f"glocal scan {table}: exit {done.returncode}\n{done.stderr}")
+    return {row.get("key") or row["key_base64"] for row in map(json.loads, done.stdout.splitlines())}
+
+
+def await_service_gone(lab: Lab, service: str) -> None:
+    eventually(lambda: not any(service in lab.edge(name)["services"] for name in lab.file.names("edge")), f"no edge has {service}", 60)
 
 
 def etcds(lab: Lab, node: str = r"\S+") -> list[int]:

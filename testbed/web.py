@@ -21,6 +21,11 @@ def fetches(client: Host, site: str = GOOD, timeout_s: float = 20) -> bool:
     return client.succeeds("curl", "-sg", "--noproxy", "*", "--fail", "--max-time", timeout_s, "--output", "/dev/null", url(site))
 
 
+def await_page(client: Host, site: str = GOOD) -> None:
+    """Until a new connection is served, as it must be soon after a fault."""
+    eventually(lambda: fetches(client, site, 5), f"{client.name} fetches a page from {site}", 60)
+
+
 def address_seen(client: Host, site: str = GOOD, timeout_s: float = 2) -> str:
     """The client's address as the server sees it; empty if that is not reached."""
     return client.run("curl", "-sg", "--noproxy", "*", "--max-time", timeout_s, url(site, ""), check=False).stdout
