@@ -24,7 +24,7 @@ PROGRAMS = Path(__file__).with_name("programs")
 HARMLESS_DROPS = {"unsupported_ethertype", "martian_source", "martian_destination", "spoofed_source", "multicast", "not_for_us"}
 
 
-def _namespaces_and_links() -> list[str]:
+def namespaces_and_links() -> list[str]:
     namespaces = subprocess.run(["ip", "netns", "list"], capture_output=True, text=True).stdout.split()
     return namespaces + sorted(os.listdir("/sys/class/net"))
 
@@ -41,7 +41,7 @@ class Lab:
         self.uid = NOBODY if as_nobody else os.geteuid()
         self.file = ClusterFile()
         self._started: list[Program] = []
-        self._world = _namespaces_and_links()
+        self._world = namespaces_and_links()
         self._programs, self.tools = PROGRAMS, tools
         self.become: list[str] = []  # the words before a command that make it the lab's user's
         if as_nobody:
@@ -100,7 +100,7 @@ class Lab:
         self._started.clear()
         if "cluster" in self.file:
             done = self.glocal("down", self.file["cluster"], check=False)
-            if done.returncode not in (0, 6) or self.daemons() or _namespaces_and_links() != self._world:
+            if done.returncode not in (0, 6) or self.daemons() or namespaces_and_links() != self._world:
                 raise Failure(f"the cluster has left processes {self.daemons()}, namespaces or links behind: {done.stderr}")
 
     def close(self) -> None:

@@ -1,4 +1,4 @@
-// What needs no namespaces: plans, and records on disk. tests/cli brings real clusters up and down.
+// What needs no namespaces: plans, and records on disk. tests/system/command_line brings real clusters up and down.
 
 #include "node/launcher/launcher.hpp"
 #include "node/launcher/local_etcd.hpp"

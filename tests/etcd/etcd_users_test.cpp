@@ -1,4 +1,4 @@
-// The client with a real etcd that has users. TLS, and whole nodes: tests/cli/secured_etcd_test.py.
+// The client with a real etcd that has users. TLS, and whole nodes: tests/system/security/test_secured_etcd.py.
 
 #include "store/etcd/etcd_client.hpp"
 #include "store/etcd/etcd_codec.hpp"

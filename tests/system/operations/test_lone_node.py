@@ -1,6 +1,5 @@
 """A store node that is run as its systemd unit says keeps its rows when its run directory goes, keeps to its processors and priority, and
-begins no upgrade that would end it.
-Usage: lone_node_test.py GLOCALD"""
+begins no upgrade that would end it."""
 
 import contextlib
 import json
@@ -11,20 +10,15 @@ import shutil
 import signal
 import socket
 import subprocess
-import sys
 import tempfile
 import unittest
 
-GLOCALD = sys.argv.pop(1)
-UNIT = (pathlib.Path(__file__).resolve().parents[2] / "configs" / "glocald@.service").read_text().replace("%i", "s1")
-CLUSTER = """cluster: lone
-management: 127.0.0.0/8
-underlay: {routers: [r]}
-store: {slots: 4}
-nodes:
-  - {name: s1, roles: [store], control: "127.0.0.1:PORT"}
-  - {name: e1, roles: [edge, mano], control: "127.0.0.2:PORT", underlay: {router: r, rloc: 172.16.1.2/30, gateway: 172.16.1.1}}
-"""
+from testbed import GLOCALD, TOP
+from testbed.loopback import lone_store, reserved_port
+
+UNIT = (TOP / "configs" / "glocald@.service").read_text().replace("%i", "s1")
+NOT_HERE = "203.0.113.1"  # an address that the node is to listen at
+TLS = {"tls": "on", "certificates": "pki"}
 
 
 def of_unit(key):
@@ -34,16 +28,20 @@ def of_unit(key):
 class LoneNode(unittest.TestCase):
     def setUp(self):
         root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        held = self.enterContext(socket.socket())
-        held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        held.bind(("127.0.0.1", 0))
+        self.port = self.enterContext(reserved_port())
         (root / "etc/glocal").mkdir(parents=True)
         self.file = root / "etc/glocal/cluster.yaml"
-        self.cluster = CLUSTER.replace("PORT", str(held.getsockname()[1]))
-        self.file.write_text(self.cluster)
+        self.configure()
         self.command = [GLOCALD, *of_unit("ExecStart").replace(" /", f" {root}/").split()[1:]]
         self.check = [GLOCALD, *of_unit("ExecReload").replace(" /", f" {root}/").split()[1:]]
         self.run_dir = root / "run" / of_unit("RuntimeDirectory")
+
+    def configure(self, cluster="lone", slots=4, security=None, **keys_of_node):
+        file = lone_store(cluster, self.port, slots=slots)
+        file.node("s1").update(keys_of_node)
+        if security:
+            file["security"] = security
+        self.file.write_text(file.text())
 
     @contextlib.contextmanager
     def running(self, command):
@@ -71,7 +69,7 @@ class LoneNode(unittest.TestCase):
         self.check_kept()
 
     def test_rows_outlast_a_move_to_a_machine_of_another_size(self):
-        self.file.write_text(self.cluster.replace("slots: 4", "slots: 64"))
+        self.configure(slots=64)
         keys = []
         for processors, shards in (2, 1), (128, 32), (8, 4), (2, 1):
             with self.running([*self.command, "--processors", str(processors)]) as node:
@@ -107,9 +105,6 @@ class LoneNode(unittest.TestCase):
         subprocess.run(re.search("mv .*", refused.stderr)[0], shell=True, check=True)
         self.check_kept()
 
-    def give_cpus(self, cpus):
-        self.file.write_text(self.cluster.replace("[store]", f'[store], cpu_set: "{cpus}"'))
-
     def cpus_of(self, node):
         self.ask("scan?table=user")
         found = set()
@@ -125,12 +120,12 @@ class LoneNode(unittest.TestCase):
 
     def test_all_threads_keep_to_the_cpu_set_until_an_upgrade_finds_none(self):
         usable = os.sched_getaffinity(0)
-        self.give_cpus(max(usable))
+        self.configure(cpu_set=str(max(usable)))
         with self.running(self.command) as node:
             self.assertEqual(self.cpus_of(node), {max(usable)})
-            self.give_cpus(1023)
+            self.configure(cpu_set="1023")
             self.upgrade(node, until=["no upgrade"])
-            self.file.write_text(self.cluster)
+            self.configure()
             self.upgrade(node, until=["upgrading", "is up"])
             self.assertEqual(self.cpus_of(node), usable)
 
@@ -146,36 +141,36 @@ class LoneNode(unittest.TestCase):
 
     @unittest.skipUnless(subprocess.run(["chrt", "2", "true"], capture_output=True).returncode == 0, "it takes `ulimit -r 2`")
     def test_workers_and_log_are_realtime_until_an_upgrade_finds_that_gone(self):
-        self.file.write_text(self.cluster.replace("[store]", "[store], realtime: true"))
+        self.configure(realtime=True)
         with self.running(self.command) as node:
             self.assertEqual(self.realtime_threads_of(node), {"caf.multiplexer", "store/log"})  # CAF's name for its workers
-            self.file.write_text(self.cluster)
+            self.configure()
             self.upgrade(node, until=["upgrading", "is up"])
             self.assertEqual(self.realtime_threads_of(node), set())
 
     def test_realtime_without_the_right_is_refused(self):
-        self.file.write_text(self.cluster.replace("[store]", "[store], realtime: true"))
+        self.configure(realtime=True)
         for command in self.check, self.command:
             refused = subprocess.run(["prlimit", "--rtprio=0", "unshare", "--map-root-user", *command], text=True, capture_output=True, timeout=60)
             self.assertEqual(refused.returncode, 4, refused.stderr)
             self.assertRegex(refused.stderr, "node s1 has `realtime: true`, but .* CAP_SYS_NICE")
 
     def test_a_node_goes_on_as_it_is_when_it_would_not_start_again(self):
-        changes = [("slots: 4", "slots: 8", "that number can't change"),
-                   ("cluster: lone", "cluster: other", "belongs to cluster 'lone'"),
-                   ("nodes:", "security: {tls: on, certificates: pki}\nnodes:", "s1.key"),
-                   ("[store]", "[store], api: {listen: '127.0.0.1:9', token_file: token}", "the API's token"),
-                   ("[store]", "[store, lisp], lisp: {listen: 192.0.2.1}", "can't listen at 192.0.2.1")]
+        changes = [({"slots": 8}, "that number can't change"),
+                   ({"cluster": "other"}, "belongs to cluster 'lone'"),
+                   ({"security": TLS}, "s1.key"),
+                   ({"api": {"listen": "127.0.0.1:9", "token_file": "token"}}, "the API's token"),
+                   ({"roles": ["store", "lisp"], "lisp": {"listen": NOT_HERE}}, f"can't listen at {NOT_HERE}")]
         with self.running(self.command) as node:
             self.ask("put", "-d", '{"table": "user", "key": "k", "value": "kept"}')
-            for old, new, reason in changes:
-                self.file.write_text(self.cluster.replace(old, new))
+            for change, reason in changes:
+                self.configure(**change)
                 refused = subprocess.run(self.check, text=True, capture_output=True, timeout=60)
                 self.assertEqual(refused.returncode, 4, refused.stderr)
                 self.assertIn(reason, refused.stderr)
                 self.upgrade(node, until=["no upgrade"])
                 self.assertIn("kept", self.ask("get?table=user&key=k"))
-            self.file.write_text(self.cluster)
+            self.configure()
             subprocess.run(self.check, check=True, timeout=60)
             self.upgrade(node, until=["upgrading", "is up"])
 
@@ -194,11 +189,10 @@ class LoneNode(unittest.TestCase):
                 self.assertIn(words, said)
 
     def test_garbage_on_the_control_port_does_not_fill_the_log(self):
-        port = int(re.search(r"127.0.0.1:(\d+)", self.cluster)[1])
         with self.running(self.command) as node:
             self.ask("scan?table=user")
             for _ in range(200):
-                with socket.create_connection(("127.0.0.1", port)) as stranger, contextlib.suppress(ConnectionError):
+                with socket.create_connection(("127.0.0.1", self.port)) as stranger, contextlib.suppress(ConnectionError):
                     stranger.sendall(b"x" * 64)
                     stranger.recv(1)
             node.terminate()
@@ -212,16 +206,16 @@ class LoneNode(unittest.TestCase):
     def test_a_start_that_may_yet_succeed_is_tried_again_without_end(self):
         self.assertEqual(of_unit("StartLimitIntervalSec"), "0")
         with socket.create_server(("127.0.0.1", 0)) as taken:
-            self.file.write_text(CLUSTER.replace("PORT", str(taken.getsockname()[1])))
+            self.configure(control=f"127.0.0.1:{taken.getsockname()[1]}")
             self.assertTrue(self.is_restarted_after(self.command))
-        self.file.write_text(self.cluster.replace("127.0.0.", "192.0.2.").replace("/8", "/24"))
+        self.configure(control=f"{NOT_HERE}:{self.port}")
         self.assertTrue(self.is_restarted_after(self.command))
 
     def test_a_wrong_setup_is_not_tried_again(self):
         self.assertFalse(self.is_restarted_after([*self.command[:-1], self.file / "data"]))
         self.write(self.command)
-        for old, new in ("slots: 4", "slots: 8"), ("nodes:", "security: {tls: on, certificates: pki}\nnodes:"):
-            self.file.write_text(self.cluster.replace(old, new))
+        for change in {"slots": 8}, {"security": TLS}:
+            self.configure(**change)
             self.assertFalse(self.is_restarted_after(self.command))
 
     def test_a_function_that_is_killed_for_memory_does_not_stop_the_unit(self):
@@ -232,11 +226,7 @@ class LoneNode(unittest.TestCase):
         self.assertEqual([path.name for path in self.file.parents[2].iterdir()], ["etc"])
 
     def test_a_processor_that_is_not_there_is_refused(self):
-        self.give_cpus("0,1023")
+        self.configure(cpu_set="0,1023")
         refused = subprocess.run(self.command, text=True, capture_output=True, timeout=60)
         self.assertEqual(refused.returncode, 4)
         self.assertIn("cpu_set of node 's1' is 0,1023", refused.stderr)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,7 +1,5 @@
-#!/usr/bin/python3
 """Clusters on this machine, with a stand-in for glocald: what `glocal up` makes, what it shows, and that nothing is left
-of it, whoever dies when. Runs as root and as an ordinary user: `cluster_test.py [--as-user]`.
-Environment: GLOCAL, the program; FIGURE3, the cluster file."""
+of it, whoever dies when. Runs as root and as an ordinary user."""
 
 import json
 import os
@@ -9,16 +7,16 @@ import pathlib
 import shutil
 import signal
 import subprocess
-import sys
-import tempfile
-import time
 import unittest
 
+import pytest
+
+from testbed import ClusterFile, CommandLine, Lab, eventually
+from testbed.lab import namespaces_and_links
+
+pytestmark = pytest.mark.quick
+
 HERE = pathlib.Path(__file__).resolve().parent
-GLOCAL = os.environ["GLOCAL"]
-FIGURE3 = os.environ["FIGURE3"]
-NOBODY = 65534
-SKIPPED = 77
 PATIENCE_S = 20
 
 
@@ -34,29 +32,20 @@ def commands():
                 yield int(entry.name), line.replace(b"\0", b" ").decode(errors="replace")
 
 
-def eventually(holds):
-    deadline = time.monotonic() + PATIENCE_S
-    while not holds():
-        if time.monotonic() > deadline:
-            return False
-        time.sleep(0.02)
-    return True
-
-
 class ClusterTest(unittest.TestCase):
+    as_nobody = False
+
     def setUp(self):
-        self.directory = pathlib.Path(tempfile.mkdtemp(prefix="glocal-test-", dir="/tmp"))
-        self.addCleanup(shutil.rmtree, self.directory, ignore_errors=True)
-        self.run_dir = self.directory / "run"
-        self.stub_dir = self.directory / "stub"
+        self.lab = self.enterContext(Lab(as_nobody=self.as_nobody))
+        self.directory, self.run_dir, self.stub_dir = self.lab.directory, self.lab.runs, self.lab.directory / "stub"
         self.stub_dir.mkdir()
         # A copy, so that every process of this test has this test's directory in its command line.
-        self.stub = self.directory / "stub_node.py"
-        shutil.copy(HERE / "stub_node.py", self.stub)
-        self.file = self.directory / "figure3.yaml"
-        shutil.copy(FIGURE3, self.file)
-        self.environment = {**os.environ, "GLOCAL_RUN_DIR": str(self.run_dir), "STUB_DIR": str(self.stub_dir)}
-        self.before = self.links_and_namespaces()
+        self.stub = shutil.copy(HERE / "stub_node.py", self.directory)
+        self.cluster = ClusterFile.shipped("figure3")
+        self.file = self.lab.write("figure3.yaml", self.cluster)
+        self.environment = self.lab.glocal.environment
+        self.environment["STUB_DIR"] = str(self.stub_dir)
+        self.before = namespaces_and_links()
         self.addCleanup(self.kill_all)
 
     def kill_all(self):
@@ -69,26 +58,15 @@ class ClusterTest(unittest.TestCase):
     def processes(self):
         return [(pid, line) for pid, line in commands() if str(self.directory) in line]
 
-    @staticmethod
-    def links_and_namespaces():
-        links = json.loads(subprocess.run(["ip", "-j", "link"], capture_output=True, text=True, check=True).stdout)
-        spaces = subprocess.run(["ip", "netns", "list"], capture_output=True, text=True).stdout
-        return sorted(link["ifname"] for link in links), spaces
-
-    def glocal(self, *arguments, expect=0, **options):
-        done = subprocess.run([GLOCAL, *map(str, arguments)], env=self.environment, text=True, capture_output=True, timeout=60, **options)
-        self.assertEqual(done.returncode, expect, f"glocal {' '.join(map(str, arguments))}\n{done.stdout}{done.stderr}")
-        return done
+    def glocal(self, *arguments, expect=0):
+        return self.lab.glocal.exits(expect, *arguments)
 
     def up(self, *arguments, file=None, expect=0):
         return self.glocal("up", file or self.file, "--glocald", self.stub, *arguments, expect=expect)
 
     def start_up(self):
         """`up` in the background, past the point where the nodes run."""
-        process = subprocess.Popen([GLOCAL, "up", str(self.file), "--glocald", str(self.stub)], env=self.environment, text=True,
-                                   stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
-        self.addCleanup(process.stderr.close)
-        self.addCleanup(process.kill)
+        process = self.lab.start("up", self.file, "--glocald", self.stub, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
         for line in process.stderr:
             if "dc1 is ready" in line:
                 break
@@ -97,11 +75,14 @@ class ClusterTest(unittest.TestCase):
     def inside(self, place, *command, expect=0):
         return self.glocal("exec", place, "--", *command, expect=expect).stdout
 
+    def await_no_processes(self):
+        eventually(lambda: not self.processes(), "all processes have ended")
+
     def assert_nothing_left(self, but_logs=False):
-        self.assertTrue(eventually(lambda: not self.processes()), self.processes())
+        self.await_no_processes()
         left = [path.name for path in self.run_dir.iterdir()] if self.run_dir.exists() else []
         self.assertEqual(left, ["figure3.logs"] if but_logs else [])
-        self.assertEqual(self.links_and_namespaces(), self.before)
+        self.assertEqual(namespaces_and_links(), self.before)
 
     def holder(self):
         return json.loads((self.run_dir / "figure3" / "state.json").read_text())["holder"]["pid"]
@@ -124,7 +105,7 @@ class ClusterTest(unittest.TestCase):
         self.assertEqual(addresses["sub-edge", "underlay0"], [])
         self.assertEqual(addresses["sub-edge", "attach0"], [])
         self.assertIn("default via 10.1.0.1", self.inside("subscriber", "ip", "route"))
-        probes = subprocess.run([GLOCAL, "doctor"], env=self.environment, text=True, capture_output=True).stdout
+        probes = self.lab.glocal("doctor", check=False).stdout
         offloads = "on" if "frames cross whole" in probes else "off"
         for place, interface in (("sub-edge", "underlay0"), ("core", "port0"), ("subscriber", "eth0")):
             features = self.inside(place, "ethtool", "-k", interface)
@@ -146,11 +127,9 @@ open(0).read()  # until it is sent
 try: print(s.recvfrom(100)[0].decode())
 except TimeoutError: print("nothing")
 """
-        listener = subprocess.Popen([GLOCAL, "exec", server, "--", "python3", "-c", receive], env=self.environment, text=True,
-                                    stdin=subprocess.PIPE, stdout=subprocess.PIPE)
-        self.assertEqual(listener.stdout.readline(), "bound\n")
+        listener = self.lab[server].start_python(receive).expect("bound")
         self.inside(client, "python3", "-c", f"import socket; socket.socket(socket.AF_INET, socket.SOCK_DGRAM).sendto(b'hello', ('{address}', 5000))")
-        return listener.communicate(timeout=PATIENCE_S)[0].strip()
+        return listener.finish().strip()
 
     def test_routers_forward_between_edges(self):
         self.up()
@@ -172,7 +151,8 @@ except TimeoutError: print("nothing")
 
     def test_exec_passes_arguments_directory_and_status_on(self):
         self.up()
-        done = self.glocal("exec", "subscriber", "--", "sh", "-c", 'echo "$1|$PWD"; exit 9', "sh", "a b", expect=9, cwd="/usr/bin")
+        elsewhere = CommandLine([*self.lab.become, "env", "--chdir=/usr/bin", self.lab.tools / "glocal"], GLOCAL_RUN_DIR=self.run_dir)
+        done = elsewhere.exits(9, "exec", "subscriber", "--", "sh", "-c", 'echo "$1|$PWD"; exit 9', "sh", "a b")
         self.assertEqual(done.stdout, "a b|/usr/bin\n")
         self.assertIn("it has: core, dc1", self.glocal("exec", "nosuch", "--", "true", expect=6).stderr)
         self.glocal("down")
@@ -182,8 +162,7 @@ except TimeoutError: print("nothing")
         for number in signal.SIGTERM, signal.SIGINT, signal.SIGHUP:
             for handler, status in ("lambda *_: sys.exit(9)", 9), ("signal.SIG_DFL", -number):
                 program = f"import signal, sys, time; signal.signal({number}, {handler}); print(flush=True); time.sleep(60)"
-                with subprocess.Popen([GLOCAL, "exec", "subscriber", "--", sys.executable, "-c", program], env=self.environment,
-                                      stdout=subprocess.PIPE) as running:
+                with self.lab["subscriber"].start_python(program) as running:
                     running.stdout.readline()
                     running.send_signal(number)
                     running.communicate(timeout=PATIENCE_S)  # the pipe is open as long as the command lives
@@ -194,8 +173,8 @@ except TimeoutError: print("nothing")
         (self.stub_dir / "store1.slow").touch()
         screen, terminal = os.openpty()
         self.addCleanup(os.close, screen)
-        with subprocess.Popen([GLOCAL, "up", self.file, "--glocald", self.stub], env={**self.environment, "TERM": "xterm"},
-                              stderr=terminal) as starting:
+        self.environment["TERM"] = "xterm"
+        with self.lab.start("up", self.file, "--glocald", self.stub, stderr=terminal) as starting:
             os.close(terminal)
             shown = b""
             while b"dc1 is ready" not in shown or b"cluster figure3 is starting (" not in shown:
@@ -203,6 +182,7 @@ except TimeoutError: print("nothing")
             starting.send_signal(signal.SIGINT)
             while b"interrupted\r\n" not in shown:
                 shown += os.read(screen, 4096)
+            self.assertEqual(starting.wait(PATIENCE_S), 130)
         lines = [line.rpartition("\r\033[K")[2] for line in shown.decode().split("\r\n")]
         self.assertIn("node dc1 is ready", lines)
         self.assertIn("glocal: interrupted", lines)
@@ -212,8 +192,7 @@ except TimeoutError: print("nothing")
 
     def test_what_is_shown_again_and_again_ends_when_nobody_reads_any_more(self):
         self.up()
-        watching = subprocess.Popen([GLOCAL, "status", "--watch"], env=self.environment, stdout=subprocess.PIPE)
-        self.addCleanup(watching.kill)
+        watching = self.lab.start("status", "--watch", stderr=None)
         self.assertTrue(watching.stdout.readline())
         watching.stdout.close()
         watching.wait(timeout=PATIENCE_S)
@@ -275,7 +254,7 @@ except TimeoutError: print("nothing")
             self.assertIn(part, shown)
         victim = next(pid for pid, line in self.processes() if "--node dc2" in line)
         os.kill(victim, signal.SIGKILL)
-        self.assertTrue(eventually(lambda: not any(pid == victim for pid, _ in self.processes())))
+        eventually(lambda: not any(pid == victim for pid, _ in self.processes()), "dc2 has ended")
         done = self.glocal("status", expect=7)
         self.assertIn("dc2 is unreachable", done.stderr)
         self.assertRegex(done.stdout, r"dc2 +- +unreachable")
@@ -283,7 +262,8 @@ except TimeoutError: print("nothing")
         self.assert_nothing_left()
 
     def with_local_etcd(self):
-        self.file.write_text(self.file.read_text().replace("lease_ttl: 10s}", "lease_ttl: 10s, register: {etcd: local}}"))
+        self.cluster["store"]["register"] = {"etcd": "local"}
+        self.lab.write(self.file.name, self.cluster)
 
     @unittest.skipUnless(shutil.which("etcd") and shutil.which("curl"), "needs etcd and curl")
     def test_a_local_etcd_runs_beside_three_store_nodes_and_goes_with_the_cluster(self):
@@ -298,9 +278,9 @@ except TimeoutError: print("nothing")
 
     def test_a_local_etcd_that_is_not_installed_is_named(self):
         self.with_local_etcd()
-        programs = self.directory / "programs"
+        programs = self.directory / "bin"
         programs.mkdir()
-        for program in ("ip", "nsenter", "setsid", "ethtool", "nft", "sysctl", "unshare", "mount", "sh", "bash", "cat"):
+        for program in ("ip", "nsenter", "setsid", "ethtool", "nft", "sysctl", "unshare", "mount", "sh", "bash", "cat", "setpriv", "env"):
             if found := shutil.which(program):
                 (programs / program).symlink_to(found)
         self.environment["PATH"] = str(programs)
@@ -317,8 +297,8 @@ except TimeoutError: print("nothing")
         self.assert_nothing_left()
 
     def test_two_clusters_live_side_by_side(self):
-        second = self.directory / "second.yaml"
-        second.write_text(self.file.read_text().replace("cluster: figure3", "cluster: second"))
+        self.cluster["cluster"] = "second"
+        second = self.lab.write("second.yaml", self.cluster)
         self.up()
         self.up(file=second)
         self.assertIn("figure3, second", self.glocal("status", expect=2).stderr)
@@ -390,13 +370,13 @@ except TimeoutError: print("nothing")
     def test_a_killed_holder_takes_everything_with_it_and_is_tidied_up(self):
         self.up()
         os.kill(self.holder(), signal.SIGKILL)
-        self.assertTrue(eventually(lambda: not self.processes()))
+        self.await_no_processes()
         self.glocal("status", expect=6)
         self.glocal("down", "figure3")
         self.assert_nothing_left()
         self.up()
         os.kill(self.holder(), signal.SIGKILL)
-        self.assertTrue(eventually(lambda: not self.processes()))
+        self.await_no_processes()
         self.up()
         self.glocal("down")
         self.assert_nothing_left()
@@ -412,6 +392,7 @@ except TimeoutError: print("nothing")
 
     def test_a_run_directory_that_lets_others_in_is_refused(self):
         self.run_dir.mkdir(0o755)
+        os.chown(self.run_dir, self.lab.uid, -1)
         self.assertIn("chmod 700", self.up(expect=4).stderr)
         self.run_dir.rmdir()
         self.assert_nothing_left()
@@ -426,26 +407,12 @@ except TimeoutError: print("nothing")
         (self.run_dir / "figure3").mkdir(parents=True)
         for path in (self.run_dir, self.run_dir / "figure3"):
             path.chmod(0o700)
+            os.chown(path, self.lab.uid, -1)
         (self.run_dir / "figure3" / "precious").touch()
         self.up(expect=4)
         self.assertTrue((self.run_dir / "figure3" / "precious").exists())
 
 
-def run_as_user():
-    """The whole file again as nobody, from copies that nobody can read."""
-    if os.geteuid() != 0:
-        return SKIPPED  # it is what the other run did
-    with tempfile.TemporaryDirectory(prefix="glocal-user-") as name:
-        copies = pathlib.Path(name)
-        copies.chmod(0o755)
-        for file in (GLOCAL, FIGURE3, __file__, HERE / "stub_node.py"):
-            shutil.copy(file, copies)
-        environment = {**os.environ, "GLOCAL": str(copies / pathlib.Path(GLOCAL).name), "FIGURE3": str(copies / pathlib.Path(FIGURE3).name)}
-        become = ["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups", "--inh-caps=-all"]
-        return subprocess.run([*become, sys.executable, str(copies / pathlib.Path(__file__).name)], env=environment, cwd="/").returncode
-
-
-if __name__ == "__main__":
-    if sys.argv[1:] == ["--as-user"]:
-        sys.exit(run_as_user())
-    unittest.main(verbosity=2)
+@pytest.mark.as_root
+class AsOrdinaryUserTest(ClusterTest):
+    as_nobody = True

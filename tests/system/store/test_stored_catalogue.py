@@ -1,47 +1,34 @@
 """Changes of the catalogue on one store node: races, history, backups, and what 0.1.0 has stored.
-backup-0.1.0 was written by that release; its service `web` has two versions, for ports 80 and 8080.
-Usage: catalogue_test.py GLOCAL GLOCALD"""
+backup-0.1.0 was written by that release; its service `web` has two versions, for ports 80 and 8080."""
 
 import base64
 import concurrent.futures
 import json
 import os
 import pathlib
-import socket
 import subprocess
-import sys
 import tempfile
 import unittest
 
-GLOCAL, GLOCALD = sys.argv.pop(1), sys.argv.pop(1)
+from testbed import GLOCALD, ClusterFile, CommandLine
+from testbed.loopback import lone_store, reserved_port
+
 RELEASED_BACKUP = pathlib.Path(__file__).resolve().parent / "backup-0.1.0"
-# Only s1 is started.
-CLUSTER = """cluster: stored
-management: 0.0.0.0/0
-underlay: {routers: [r]}
-store: {slots: 8}
-nodes:
-  - {name: s1, roles: [store], control: "127.0.0.1:PORT"}
-  - {name: e1, roles: [edge, mano], control: "127.0.0.2:PORT", underlay: {router: r, rloc: "fd00::2/64", gateway: "fd00::1"}}
-"""
 
 
 def vnf_class(name):
-    return f"vnf_classes: [{{name: {name}, scale: {{min: 1, max: 2}}}}]\n"
+    return {"vnf_classes": [{"name": name, "scale": {"min": 1, "max": 2}}]}
 
 
 def service(name, port, chain="firewall"):
-    return f"services: [{{name: {name}, match: [{{protocol: tcp, destination_ports: {port}}}], chain: [{chain}]}}]\n"
+    return {"services": [{"name": name, "match": [{"protocol": "tcp", "destination_ports": port}], "chain": [chain]}]}
 
 
 class Catalogue(unittest.TestCase):
     def setUp(self):
         self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        held = self.enterContext(socket.socket())
-        held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        held.bind(("127.0.0.1", 0))
         self.file = self.root / "cluster.yaml"
-        self.file.write_text(CLUSTER.replace("PORT", str(held.getsockname()[1])))
+        self.file.write_text(lone_store("stored", self.enterContext(reserved_port()), slots=8).text())
         self.log = self.enterContext((self.root / "log").open("a"))
         self.start()
         self.addCleanup(self.stop)
@@ -56,15 +43,12 @@ class Catalogue(unittest.TestCase):
         self.node.kill()
         self.node.wait()
 
-    def glocal(self, *words, expect=0, text=None):
-        done = subprocess.run([GLOCAL, *words, "--cluster", self.file], input=text, text=True, capture_output=True, timeout=120,
-                              env=os.environ | {"GLOCAL_RUN_DIR": str(self.root / "run")})
-        if expect is not None:
-            self.assertEqual(done.returncode, expect, done.stdout + done.stderr)
-        return done
+    def glocal(self, *words, expect=0, **options):
+        glocal, words = CommandLine(GLOCAL_RUN_DIR=self.root / "run"), (*words, "--cluster", self.file)
+        return glocal(*words, check=False, **options) if expect is None else glocal.exits(expect, *words, **options)
 
-    def apply(self, text, expect=0):
-        return self.glocal("service", "apply", "-", "--timeout", "60", text=text, expect=expect)
+    def apply(self, descriptors, expect=0):
+        return self.glocal("service", "apply", "-", "--timeout", "60", input=ClusterFile(descriptors).text(), expect=expect)
 
     def names(self, command="service", member="services"):
         return {each["name"] for each in json.loads(self.glocal(command, "ls", "-o", "json").stdout)[member]}
@@ -94,7 +78,7 @@ class Catalogue(unittest.TestCase):
             self.assertEqual(f"s{n}" in self.names(), f"c{n}" in self.names("vnf", "classes"))
 
     def test_history_and_log_say_who_changed_a_descriptor(self):
-        self.apply(vnf_class("firewall") + service("web", 80))
+        self.apply(vnf_class("firewall") | service("web", 80))
         self.glocal("service", "rm", "web")
         self.glocal("service", "rollback", "web")
         history = self.history("web")
@@ -106,7 +90,7 @@ class Catalogue(unittest.TestCase):
         self.glocal("service", "history", "other", expect=6)
 
     def test_a_restore_brings_back_the_whole_catalogue_of_the_backup(self):
-        self.apply(vnf_class("firewall") + service("web", 80))
+        self.apply(vnf_class("firewall") | service("web", 80))
         before = self.history("web")
         self.glocal("store", "backup", self.root / "backup")
         self.apply(service("web", 81))
@@ -117,7 +101,7 @@ class Catalogue(unittest.TestCase):
         self.glocal("store", "restore", self.root / "backup")
 
     def test_a_backup_of_the_first_release_replaces_the_catalogue(self):
-        self.apply(vnf_class("firewall") + service("later", 82))
+        self.apply(vnf_class("firewall") | service("later", 82))
         self.glocal("store", "restore", RELEASED_BACKUP, "--overwrite")
         self.assertEqual(self.names(), {"web"})
         self.check_released_catalogue()
@@ -132,7 +116,3 @@ class Catalogue(unittest.TestCase):
         self.stop()
         self.start()
         self.assertEqual(self.names(), set())
-
-
-if __name__ == "__main__":
-    unittest.main()

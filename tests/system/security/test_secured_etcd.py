@@ -1,37 +1,23 @@
-"""A node works with a real etcd that wants TLS, a client certificate and a user who may only touch the cluster's keys.
-Usage: secured_etcd_test.py GLOCAL GLOCALD"""
+"""A node works with a real etcd that wants TLS, a client certificate and a user who may only touch the cluster's keys."""
 
 import json
-import os
 import pathlib
-import socket
 import subprocess
-import sys
 import tempfile
-import time
 import unittest
 
-GLOCAL, GLOCALD = sys.argv.pop(1), sys.argv.pop(1)
-CLUSTER = """cluster: lone
-management: 127.0.0.0/8
-underlay: {routers: [r]}
-store: {ROLE: {etcd: "https://127.0.0.1:CLIENTS", cacert: ca.crt, cert: client.crt, key: client.key, user: glocal, password_file: password}}
-nodes:
-  - {name: s1, roles: [store], control: "127.0.0.1:CONTROL"}
-  - {name: e1, roles: [edge, mano], control: "127.0.0.2:CONTROL", underlay: {router: r, rloc: 172.16.1.2/30, gateway: 172.16.1.1}}
-"""
+from testbed import GLOCALD, CommandLine, Failure, eventually
+from testbed.loopback import lone_store, reserved_port
+
 PASSWORD = 'with-"quotes"'
 
 
 class SecuredEtcd(unittest.TestCase):
     def setUp(self):
         self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.ports = {}
-        for name in ("CLIENTS", "PEERS", "CONTROL"):
-            held = self.enterContext(socket.socket())
-            held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            held.bind(("127.0.0.1", 0))
-            self.ports[name] = str(held.getsockname()[1])
+        self.glocal = CommandLine(GLOCAL_RUN_DIR=self.root / "run")
+        self.url, peers = (f"{scheme}://127.0.0.1:{self.enterContext(reserved_port())}" for scheme in ("https", "http"))
+        self.control_port = self.enterContext(reserved_port())
         self.certify("ca")
         self.certify("other")
         # The gateway dials its own etcd with the server's certificate, and takes no client's that has a common name.
@@ -39,7 +25,6 @@ class SecuredEtcd(unittest.TestCase):
             self.certify(name, "-CA", "ca.crt", "-CAkey", "ca.key", "-addext", "subjectAltName=IP:127.0.0.1", "-addext", "basicConstraints=CA:FALSE")
         (self.root / "password").touch(0o600)
         (self.root / "password").write_text(PASSWORD + "\n")
-        self.url, peers = f"https://127.0.0.1:{self.ports['CLIENTS']}", f"http://127.0.0.1:{self.ports['PEERS']}"
         self.start("etcd", ["etcd", "--listen-client-urls", self.url, "--advertise-client-urls", self.url, "--listen-peer-urls", peers, "--bcrypt-cost", "4",
                             "--initial-advertise-peer-urls", peers, "--initial-cluster", f"default={peers}",
                             "--cert-file", "server.crt", "--key-file", "server.key", "--trusted-ca-file", "ca.crt", "--client-cert-auth"])
@@ -63,23 +48,18 @@ class SecuredEtcd(unittest.TestCase):
                               cwd=self.root, check=check, capture_output=True, timeout=60, input=PASSWORD.encode())
 
     def eventually(self, what, holds):
-        end = time.monotonic() + 40
-        while not holds():
-            self.assertLess(time.monotonic(), end, f"not so: {what}\n" + "".join(log.read_text()[-2000:] for log in self.root.glob("*.log")))
-            time.sleep(0.05)
+        try:
+            eventually(holds, what, 40)
+        except Failure as failure:
+            self.fail(f"{failure}\n" + "".join(log.read_text()[-2000:] for log in self.root.glob("*.log")))
 
-    def start_node(self, role, *edit):
-        text = CLUSTER.replace(*edit) if edit else CLUSTER
-        for name, value in (self.ports | {"ROLE": role}).items():
-            text = text.replace(name, value)
-        (self.root / "cluster.yaml").write_text(text)
+    def start_node(self, role, cluster="lone", **changes):
+        etcd = {"etcd": self.url, "cacert": "ca.crt", "cert": "client.crt", "key": "client.key", "user": "glocal", "password_file": "password"}
+        (self.root / "cluster.yaml").write_text(lone_store(cluster, self.control_port, **{role: etcd | changes}).text())
         return self.start("s1", [GLOCALD, "--config", "cluster.yaml", "--node", "s1", "--run-dir", "run", "--data-dir", "data"])
 
-    def command(self, *words):
-        return [GLOCAL, *words, "--cluster", "cluster.yaml"]
-
     def put(self, value):
-        self.eventually(f"{value} is written", lambda: subprocess.run(self.command("put", "user", "k", value), cwd=self.root, capture_output=True).returncode == 0)
+        self.eventually(f"{value} is written", lambda: self.glocal.succeeds("put", "user", "k", value, "--cluster", "cluster.yaml", cwd=self.root))
 
     def test_the_register_is_there(self):
         self.etcdctl("auth", "enable")
@@ -94,22 +74,23 @@ class SecuredEtcd(unittest.TestCase):
         # A new password ends the user's tokens, as five idle minutes do.
         for value, words in (("asked for", ["auth", "enable"]), ("ended", ["user", "passwd", "glocal", "--interactive=false"])):
             self.etcdctl(*words)
-            watch = self.start("watch", self.command("watch", "user", "k", "-o", "json"), stdout=subprocess.PIPE)
+            watch = self.start("watch", self.glocal.words("watch", "user", "k", "-o", "json", "--cluster", "cluster.yaml"),
+                               env=self.glocal.environment, stdout=subprocess.PIPE)
             self.put(value)
             self.assertTrue(any(json.loads(line).get("value") == value for line in watch.stdout))
 
     def test_the_log_says_why_etcd_can_not_be_used(self):
         self.etcdctl("auth", "enable")
-        for edit, reason in ((("cacert: ca.crt", "cacert: other.crt"), "certificate"), (("cert: client.crt, key: client.key", "cert: other.crt, key: other.key"), ""),
-                             (("user: glocal", "user: nobody"), "invalid user ID or password"), (("cluster: lone", "cluster: other"), "permission denied")):
-            node = self.start_node("backend", *edit)
+        for changes, reason in (({"cacert": "other.crt"}, "certificate"), ({"cert": "other.crt", "key": "other.key"}, ""),
+                                ({"user": "nobody"}, "invalid user ID or password"), ({"cluster": "other"}, "permission denied")):
+            node = self.start_node("backend", **changes)
             self.eventually(reason, lambda: any(f"etcd at {self.url}: " in line and reason in line for line in (self.root / "s1.log").read_text().splitlines()))
             node.kill()
             node.wait()
             self.assertNotIn("quotes", (self.root / "s1.log").read_text())
 
     def test_a_new_authority_counts_without_a_restart(self):
-        self.start_node("backend", "cacert: ca.crt", "cacert: other.crt")
+        self.start_node("backend", cacert="other.crt")
         self.eventually("etcd is not believed", lambda: "certificate" in (self.root / "s1.log").read_text())
         (self.root / "other.crt").write_text((self.root / "ca.crt").read_text())
         self.put("v")
@@ -119,9 +100,4 @@ class SecuredEtcd(unittest.TestCase):
         self.assertEqual(self.start_node("register").wait(60), 4)
         self.assertIn("chmod 600", (self.root / "s1.log").read_text())
         for node, status in (("s1", 3), ("e1", 0)):  # an edge does not speak to the register
-            self.assertEqual(subprocess.run([GLOCAL, "check", "--node", node, "cluster.yaml"], cwd=self.root, capture_output=True).returncode, status)
-
-
-if __name__ == "__main__":
-    os.environ["GLOCAL_RUN_DIR"] = "run"
-    unittest.main()
+            self.glocal.exits(status, "check", "--node", node, "cluster.yaml", cwd=self.root)
