@@ -51,6 +51,10 @@ class WebServer:
         self.program = lab[host].start("nginx", "-p", self._directory, "-e", "error.log", "-c", "nginx.conf")
         lab[host].await_listener(ports[-1])
 
+    def serves(self, client: Host, site: str = GOOD) -> bool:
+        """Whether /body.bin arrives there unchanged, over a new connection."""
+        return client.sh(f"curl -sg --noproxy '*' --max-time 20 '{url(site)}' | sha256sum").startswith(self.sha256)
+
     def requests_served(self) -> list[str]:
         return (self._directory / "access.log").read_text().splitlines()
 
