@@ -12,13 +12,14 @@ GOOD, MALICIOUS = "203.0.113.9", "203.0.113.66"
 BODY_BYTES = 1_000_000
 
 
-def url(site: str, path: str = "body.bin") -> str:
-    return f"http://[{site}]/{path}" if ":" in site else f"http://{site}/{path}"
+def url(site: str, path: str = "body.bin", port: int = 80) -> str:
+    host = f"[{site}]" if ":" in site else site
+    return f"http://{host}/{path}" if port == 80 else f"http://{host}:{port}/{path}"
 
 
-def fetches(client: Host, site: str = GOOD, timeout_s: float = 20) -> bool:
+def fetches(client: Host, site: str = GOOD, timeout_s: float = 20, port: int = 80) -> bool:
     """Whether /body.bin arrives, over a new connection."""
-    return client.succeeds("curl", "-sg", "--noproxy", "*", "--fail", "--max-time", timeout_s, "--output", "/dev/null", url(site))
+    return client.succeeds("curl", "-sg", "--noproxy", "*", "--fail", "--max-time", timeout_s, "-o", "/dev/null", url(site, port=port))
 
 
 def await_page(client: Host, site: str = GOOD) -> None:
