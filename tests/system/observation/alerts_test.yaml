@@ -1,5 +1,5 @@
 # For `promtool test rules`: an hour of quick set-ups does not hide ten slow minutes.
-rule_files: [../../configs/grafana/alerts.yaml]
+rule_files: [../../../configs/grafana/alerts.yaml]
 tests:
   - interval: 1m
     input_series:
