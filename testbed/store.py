@@ -66,3 +66,8 @@ def await_tolerance(lab: Lab, failures: int) -> str:
         return str(now["summary"]) if now["can_serve"] and now["failures_tolerated"] == failures else None
 
     return eventually(summary, f"status says that {failures} failures are tolerated", 90)
+
+
+def active_manos(lab: Lab) -> set[str]:
+    """The nodes that say so of themselves."""
+    return {name for name, node in lab.nodes().items() if node.get("mano", {}).get("state", "").startswith("active")}
