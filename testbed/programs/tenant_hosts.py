@@ -1,6 +1,6 @@
-"""The clients and servers of many_tenants.py, in one process that has a socket in each one's namespace.
+"""The clients and servers of many tenants, in one process that has a socket in each one's namespace.
 
-tenant_hosts.py TENANTS: each client asks its server at its own tenant's port, and at the next one's. Prints what it was told, as JSON."""
+tenant_hosts.py TENANTS: each client asks its server at its own tenant's port, and at the next one's. Prints the answers as JSON."""
 
 import concurrent.futures
 import ctypes
@@ -12,11 +12,11 @@ import threading
 SERVER = "10.2.0.7"
 
 
-def port_of(tenant):
+def port_of(tenant: int) -> int:
     return 1000 + tenant
 
 
-def socket_in(host):
+def socket_in(host: str) -> socket.socket:
     """The calling thread stays there."""
     with open(f"/run/netns/{host}", "rb") as namespace:
         if ctypes.CDLL(None).setns(namespace.fileno(), 0) != 0:
@@ -24,13 +24,13 @@ def socket_in(host):
     return socket.socket()
 
 
-def serve(listener, tenant):
+def serve(listener: socket.socket, tenant: int) -> None:
     while True:
         with listener.accept()[0] as connection:
             connection.sendall(f"server-{tenant}".encode())
 
 
-def ask(tenant, port):
+def ask(tenant: int, port: int) -> str:
     with socket_in(f"client-{tenant}") as connection:
         connection.settimeout(30)
         try:
@@ -40,7 +40,7 @@ def ask(tenant, port):
             return type(error).__name__
 
 
-def main(tenants):
+def main(tenants: range) -> None:
     for tenant in tenants:
         for port in (port_of(tenant), port_of(tenant + 1)):
             listener = socket_in(f"server-{tenant}")
