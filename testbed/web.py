@@ -1,6 +1,7 @@
 """HTTP traffic: a web server, and clients that go on while a test does something else. The defaults are those of Figure 3."""
 
 import hashlib
+import os
 import random
 import threading
 
@@ -35,11 +36,11 @@ def address_seen(client: Host, site: str = GOOD, timeout_s: float = 2) -> str:
 class WebServer:
     """nginx on all addresses of a host. It serves the files of `root`, among them /body.bin; the page / is the client's address."""
 
-    def __init__(self, lab: Lab, host: str = "web", ports: tuple[int, ...] = (80,)) -> None:
+    def __init__(self, lab: Lab, host: str = "web", ports: tuple[int, ...] = (80,), directives: str = "") -> None:
         self._directory = lab.directory / f"nginx-{host}"
         self.root = self._directory / "www"
         self.root.mkdir(parents=True, exist_ok=True)
-        self._directory.chmod(0o777)
+        os.chown(self._directory, lab.uid, -1)  # nginx insists on owning it
         body = random.Random(3).randbytes(BODY_BYTES)
         (self.root / "body.bin").write_bytes(body)
         self.sha256 = hashlib.sha256(body).hexdigest()
@@ -48,7 +49,8 @@ class WebServer:
         listen = " ".join(f"listen {port} backlog=4096; listen [::]:{port} backlog=4096;" for port in ports)
         (self._directory / "nginx.conf").write_text(f"""
             daemon off; master_process off; user root; pid nginx.pid; error_log error.log; events {{ worker_connections 1024; }}
-            http {{ access_log access.log; {temporary} server {{ {listen} root www; location = / {{ return 200 $remote_addr; }} }} }}""")
+            http {{ access_log access.log; {temporary}
+                server {{ {listen} {directives} root www; location = / {{ return 200 $remote_addr; }} }} }}""")
         self.program = lab[host].start("nginx", "-p", self._directory, "-e", "error.log", "-c", "nginx.conf")
         lab[host].await_listener(ports[-1])
 
