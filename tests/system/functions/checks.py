@@ -5,21 +5,16 @@ import subprocess
 
 from testbed import eventually
 from testbed.functions import GOOD_V6, SUBSCRIBER, SUBSCRIBER_V6, instances, kill_function, start_function, use_chain
-from testbed.web import BODY_BYTES, GOOD, address_seen, url
+from testbed.web import BODY_BYTES, GOOD, address_seen, fetches
 
 ENDS_SOON = {"drain_timeout": "1s"}  # for a class whose instances are ended while the test's flows still have rows
-
-
-def download(lab, path="body.bin", site=GOOD, seconds=10):
-    """The SHA-256 of what arrives."""
-    return lab["subscriber"].sh(f"curl --silent --noproxy '*' --max-time {seconds} {url(site, path)} | sha256sum").split()[0]
 
 
 def assert_traced_through(lab, *names):
     """One trace shows the whole way of a connection's first packet. Returns its steps out of the functions."""
     trace = lab.start("trace", "--live", f"tcp {SUBSCRIBER} > {GOOD}:80 flags=syn,-ack", "--count", 1, "-o", "json", stderr=subprocess.PIPE)
     trace.stderr.readline()  # all edges are tracing
-    download(lab)
+    assert fetches(lab["subscriber"])
     steps = json.loads(trace.communicate(timeout=60)[0])["packets"][0]["steps"]
     returned = [step["fields"] for step in steps if step["what"] == "returned"]
     assert [fields["port"] for fields in returned] == [f"{name}.out" for name in names]
@@ -31,7 +26,8 @@ def assert_offloaded_if_possible(lab, web):
     before = lab.edge("dc1")["offload"]
     if before["on"]:
         wanted = before["packets"] + 2 * BODY_BYTES / 1500  # each is forwarded twice there, into the function and out of it
-        eventually(lambda: download(lab) == web.sha256 and lab.edge("dc1")["offload"]["packets"] > wanted, "the kernel forwards the flow at dc1")
+        eventually(lambda: web.serves(lab["subscriber"]) and lab.edge("dc1")["offload"]["packets"] > wanted,
+                   "the kernel forwards the flow at dc1")
 
 
 def assert_shown_as_applied(lab, vnf_class):

@@ -7,7 +7,7 @@ from testbed.functions import GOOD_V6, SUBSCRIBER, await_health, example_class, 
 from testbed.puppet import Connection
 from testbed.stream import Stream
 from testbed.web import BODY_BYTES, GOOD
-from tests.system.functions.checks import assert_offloaded_if_possible, assert_shown_as_applied, assert_traced_through, download, start_cold
+from tests.system.functions.checks import assert_offloaded_if_possible, assert_shown_as_applied, assert_traced_through, start_cold
 
 
 @pytest.fixture(autouse=True)
@@ -22,7 +22,7 @@ def copied(lab):
 
 
 def test_a_mirror_gets_one_copy_of_both_directions(lab, web):
-    assert download(lab) == web.sha256
+    assert web.serves(lab["subscriber"])
     assert BODY_BYTES < copied(lab) < 1.5 * BODY_BYTES
     eventually(lambda: f"> {GOOD}.80: Flags [S]" in (log := log_of(lab, "tap-1")) and f"{GOOD}.80 > {SUBSCRIBER}" in log,
                "tcpdump sees both directions")
@@ -37,15 +37,15 @@ def test_a_mirror_gets_one_copy_of_both_directions(lab, web):
 def test_a_mirror_outlives_its_edge_and_traffic_outlives_the_mirror(lab, web):
     before = copied(lab)
     start_cold(lab, "dc1")
-    assert download(lab) == web.sha256
+    assert web.serves(lab["subscriber"])
     assert copied(lab) - before > BODY_BYTES
 
     stream = Stream(lab)
     kill_function(lab, "tap-1", "STOP")
-    assert download(lab) == web.sha256
+    assert web.serves(lab["subscriber"])
     kill_function(lab, "tap-1")
     eventually(lambda: not lab.instance("tap-1").get("healthy"), "the dead mirror is found")
-    assert download(lab) == web.sha256
+    assert web.serves(lab["subscriber"])
     await_health(lab, "tap-1")
     eventually(lambda: copied(lab) > 10_000, "the new one gets copies")
     stream.await_whole()

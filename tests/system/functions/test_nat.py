@@ -6,8 +6,8 @@ from testbed import eventually
 from testbed.functions import GOOD_V6, SUBSCRIBER, SUBSCRIBER_V6, example_class, start_function, use_chain
 from testbed.puppet import Connection, Puppet
 from testbed.web import GOOD
-from tests.system.functions.checks import (assert_finds_path_mtu, assert_found_by_public_address, assert_traced_through, download,
-                                           shown_flows, start_cold)
+from tests.system.functions.checks import (assert_finds_path_mtu, assert_found_by_public_address, assert_traced_through, shown_flows,
+                                           start_cold)
 
 PUBLIC = "198.51.100.1"
 NEW_SOCKET = f"udp = socket.socket(type=socket.SOCK_DGRAM); udp.connect(({GOOD!r}, 9))"
@@ -24,7 +24,7 @@ def lab(module_lab, module_web):
 
 
 def test_the_server_and_a_trace_see_the_public_address(lab, module_web):
-    assert download(lab) == module_web.sha256
+    assert module_web.serves(lab["subscriber"])
     assert module_web.requests_served()[0].startswith(f"{PUBLIC} ")
     returned, = assert_traced_through(lab, "cgnat-1")
     assert PUBLIC in returned["packet"] and "guessed" not in returned

@@ -3,7 +3,7 @@
 from testbed import eventually
 from testbed.functions import example_class, start_function, use_chain
 from testbed.puppet import Connection
-from tests.system.functions.checks import assert_finds_path_mtu, assert_found_by_public_address, assert_traced_through, download, start_cold
+from tests.system.functions.checks import assert_finds_path_mtu, assert_found_by_public_address, assert_traced_through, start_cold
 
 ANY_PORT = {"usesrc client": "usesrc clientip"}
 # HAProxy 2.6 does not know a port that the kernel has chosen, so this one chooses it. Its log is what `translations` prints.
@@ -31,7 +31,7 @@ def start_proxy(lab, changes, **keys):
 def test_a_proxy_ends_the_connection_and_keeps_its_tuple(lab, web):
     start_proxy(lab, {})
     use_chain(lab, "haproxy")
-    assert download(lab) == web.sha256
+    assert web.serves(lab["subscriber"])
     connection = Connection(lab, 7)
     assert connection.public == connection.private
     assert len(lab["proxy-1"].sh("ss -Htn state established").splitlines()) == 2
@@ -41,7 +41,7 @@ def test_a_proxy_ends_the_connection_and_keeps_its_tuple(lab, web):
 def test_a_proxy_may_take_another_port_and_stand_before_a_nat(lab, web):
     start_proxy(lab, ANY_PORT)
     use_chain(lab, "haproxy")
-    assert download(lab) == web.sha256
+    assert web.serves(lab["subscriber"])
     connection = Connection(lab, 7)
     assert connection.public != connection.private
     made = eventually(lambda: lab.glocal.json("flow", "show", connection.public_tuple, check=False).get("translations"),
@@ -52,7 +52,7 @@ def test_a_proxy_may_take_another_port_and_stand_before_a_nat(lab, web):
 
     start_function(lab, example_class("cgnat"), "cgnat-1")
     use_chain(lab, "haproxy", "cgnat")
-    assert download(lab) == web.sha256
+    assert web.serves(lab["subscriber"])
     assert_traced_through(lab, "proxy-1", "cgnat-1")
 
 
@@ -60,7 +60,7 @@ def test_a_proxy_that_tells_its_translations_is_followed_through_a_nat_at_anothe
     start_proxy(lab, LOGGED_PORT, translations="dd if=/run/log iflag=nonblock bs=64k count=1 2>/dev/null || true")
     start_function(lab, example_class("cgnat"), "cgnat-2", "dc2")
     use_chain(lab, "haproxy", "cgnat")
-    assert download(lab) == web.sha256
+    assert web.serves(lab["subscriber"])
     assert_traced_through(lab, "proxy-1", "cgnat-2")
     connection = Connection(lab, 7)
     assert_found_by_public_address(lab, connection, "proxy-1", "cgnat-2")

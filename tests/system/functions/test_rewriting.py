@@ -8,7 +8,6 @@ import pytest
 from testbed import ClusterFile, eventually
 from testbed.functions import frame_function, instances
 from testbed.web import GOOD, WebServer
-from tests.system.functions.checks import download
 
 
 @pytest.fixture(scope="module")
@@ -35,7 +34,7 @@ def lab(module_lab):
 
 def test_replies_find_their_way_through_all_three_functions(lab):
     def nats_seen():
-        assert [download(lab) for _ in range(12)] == [web.sha256] * 12
+        assert all(web.serves(lab["subscriber"]) for _ in range(12))
         return {line.split()[0].rpartition(".")[0] for line in web.requests_served()}
 
     web = WebServer(lab)
