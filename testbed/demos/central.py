@@ -3,26 +3,23 @@
 Two services of configs/central.yaml differ only in `decide`, and get the same connections at the same time. Times and
 failures are those that the client sees. Exit 1 when a claim does not hold."""
 
-import argparse
 import json
-import pathlib
 import statistics
 import sys
 import time
+from pathlib import Path
 
-from central_plot import Connection, plot
-from lab import (GLOCAL, TOP, Failure, Report, add_offload_option, await_edges, eventually, glocal, in_host, run_scenario, start_in_host,
-                 with_offload)
+from testbed import TOOLS, ClusterFile, Failure, Lab, eventually
+from testbed.demos.central_plot import Connection, plot
+from testbed.report import Report, add_offload_option, demo_parser, run_demo
 
-CONFIG = TOP / "configs" / "central.yaml"
-CONNECTIONS = [sys.executable, str(pathlib.Path(__file__).with_name("connections.py"))]
 SERVER, PORTS, CLAMPED_MSS = "203.0.113.9", {"local": 8001, "central": 8002}, 1200
 STORE_DELAY_MS, CENTRE_DELAY_MS = 1, 20
 RATE, SECONDS, LOSS_AT_S, LOSS_S = 20, 16, 4, 4
 
 
-def all_ways_connect() -> bool:
-    tried = json.loads(in_host("subscriber", *CONNECTIONS, "open", SERVER, 10, 0.5, *PORTS.values()).stdout)
+def all_ways_connect(lab: Lab) -> bool:
+    tried = json.loads(lab["subscriber"].program("connections", "open", SERVER, 10, 0.5, *PORTS.values()).stdout)
     return all(each["setup_ms"] is not None for each in tried)
 
 
@@ -48,11 +45,11 @@ def print_table(ways: dict[str, list[Connection]], phases: dict[str, tuple[float
     print()
 
 
-def run_workload() -> tuple[list[dict[str, float]], float]:
+def run_workload(lab: Lab) -> tuple[list[dict[str, float]], float]:
     """The client's rows, and by when the centre was gone."""
-    client = start_in_host("subscriber", *CONNECTIONS, "open", SERVER, RATE, SECONDS, *PORTS.values())
+    client = lab["subscriber"].start_program("connections", "open", SERVER, RATE, SECONDS, *PORTS.values())
     time.sleep(LOSS_AT_S)
-    glocal("fault", "kill", "centre", "--for", f"{LOSS_S}s")
+    lab.glocal("fault", "kill", "centre", "--for", f"{LOSS_S}s")
     lost_at = time.monotonic()
     output = client.communicate(timeout=SECONDS + 60)[0]
     if client.returncode != 0:
@@ -60,22 +57,21 @@ def run_workload() -> tuple[list[dict[str, float]], float]:
     return json.loads(output), lost_at
 
 
-def run(report: Report, config: pathlib.Path, plot_file: pathlib.Path) -> None:
-    glocal("up", config)
-    for service in PORTS:
-        await_edges(("sub-edge", "dc", "inet-edge"), service)
-    server = start_in_host("web", *CONNECTIONS, "serve", SERVER, *PORTS.values())  # it ends with the cluster
-    assert server.stdout and server.stdout.readline()
+def run(lab: Lab, report: Report, plot_file: Path, offload: str = "auto") -> None:
+    file = ClusterFile.shipped("central")
+    file.section("flow")["offload"] = offload
+    lab.up(file)
+    lab["web"].start_program("connections", "serve", SERVER, *PORTS.values()).expect("listening")
     for node, delay_ms in (("store", STORE_DELAY_MS), ("centre", CENTRE_DELAY_MS)):
-        glocal("fault", "link", node, "--network", "management", "--delay", f"{delay_ms}ms")
-    eventually(all_ways_connect, "both services carry connections")
+        lab.glocal("fault", "link", node, "--network", "management", "--delay", f"{delay_ms}ms")
+    eventually(lambda: all_ways_connect(lab), "both services carry connections")
     for way, port in PORTS.items():
-        traced = glocal("trace", "--simulate", f"tcp 10.1.0.7:4000 > {SERVER}:{port}", "--at", "sub-edge").stdout
+        traced = lab.glocal("trace", "--simulate", f"tcp 10.1.0.7:4000 > {SERVER}:{port}", "--at", "sub-edge").stdout
         report.check(("at MANO centre" in traced) == (way == "central") and "decided" in traced,
                      f"a trace says who decides for '{way}'",
                      next((" ".join(line.split()[1:]) for line in traced.splitlines() if " decided " in line), traced))
 
-    rows, lost_at = run_workload()
+    rows, lost_at = run_workload(lab)
     began = rows[0]["at"]
     ways = {way: [Connection(row["at"] - began, row["setup_ms"]) for row in rows if row["port"] == port] for way, port in PORTS.items()}
     lost_s = lost_at - began
@@ -90,7 +86,7 @@ def run(report: Report, config: pathlib.Path, plot_file: pathlib.Path) -> None:
     report.check(0 < failed(between(central, *during)) == len(between(central, *during)), "without it, all fail",
                  failed(between(central, *during)))
     report.check(failed(local) == 0, "no local connection fails", f"{failed(local)} of {len(local)}")
-    report.check_eventually(all_ways_connect, "central connections succeed again when the centre is back")
+    report.check_eventually(lambda: all_ways_connect(lab), "central connections succeed again when the centre is back")
     sizes = {row["mss"] for row in rows if row["setup_ms"] is not None}
     report.check(max(sizes, default=sys.maxsize) <= CLAMPED_MSS, "each connection has crossed the chain",
                  f"segment sizes {sorted(sizes)}")
@@ -105,17 +101,15 @@ def run(report: Report, config: pathlib.Path, plot_file: pathlib.Path) -> None:
     report.figure("plot", str(plot_file))
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--plot", type=pathlib.Path, default=GLOCAL.parents[1] / "central.svg", help="where the SVG goes")
-    parser.add_argument("--json", type=pathlib.Path, help="also write checks and figures there")
+def main() -> None:
+    parser = demo_parser(__doc__)
+    parser.add_argument("--plot", type=Path, default=TOOLS.parent / "central.svg", help="where the SVG goes")
     add_offload_option(parser)
     options = parser.parse_args()
     if not options.plot.parent.is_dir():
         parser.error(f"--plot: there is no folder {options.plot.parent}")
-    return run_scenario(lambda report, directory: run(report, with_offload(CONFIG, options.offload, directory), options.plot), "central",
-                        options.json)
+    run_demo(lambda lab, report: run(lab, report, options.plot, options.offload), options)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()
