@@ -1,16 +1,13 @@
-"""The cluster of a seed of churn.py, and all that may befall it."""
+"""The cluster of a seed of test_churn.py, and all that may befall it."""
 
 import itertools
 import json
-import pathlib
 import random
-import subprocess
 import time
 
-from churn_programs import TRANSLATOR, XTR
-from lab import GLOCAL, Failure, eventually, fault, glocal, glocal_json, in_host, run_directory, status_by_node
+from testbed import TOOLS, ClusterFile, eventually
+from testbed.functions import STRICT_CONNTRACK, frame_function
 
-CLUSTER = "churn"
 POLICIES = ("least-loaded", "round-robin", "weighted", "consistent", "lowest-latency", "locality", "combined")
 STORES = ("store1", "store2", "store3", "store4")
 HOMES = {"client": 1, "server": 2}  # the numbers of their networks
@@ -21,21 +18,17 @@ PROTOCOLS = ("udp", "tcp")
 BRANCHES = (({"protocol": "udp"}, ("udp",), SERVER), ({"protocol": "tcp"}, ("tcp",), SERVER), ({"source": "10.1.0.0/25"}, PROTOCOLS, SERVER[:1]),
             ({"protocol": "udp", "destination": "2001:db8:2::/64", "destination_ports": [7]}, ("udp",), SERVER[1:]))
 
-# Lets no connection through that it has not seen begin. Its sequence numbers may be those of a moment ago, after a move.
-CONNTRACK = ["sysctl -qw net.netfilter.nf_conntrack_tcp_loose=0 net.netfilter.nf_conntrack_tcp_be_liberal=1",
-             "nft 'table inet strict { chain forward { type filter hook forward priority -1; meta l4proto tcp ct state invalid drop; }; }'"]
 
-
-def vnf_class(number, dice, translator):
+def vnf_class(number, dice, lab):
     if dice.random() < 0.2:
-        return {"name": f"c{number}", "stateful": False, "driver": "process", "rewrites": True, "command": f"exec python3 {translator} {number}"}
+        return {"name": f"c{number}", "stateful": False, "driver": "process", "rewrites": True, "command": frame_function(lab, f"flip {number}")}
     if number > 0 and dice.random() < 0.2:  # it leaves no mark
-        return {"name": f"c{number}", "stateful": False, "driver": "memif", "setup": [f"{GLOCAL}-ddos-filter --rate 0"]}
+        return {"name": f"c{number}", "stateful": False, "driver": "memif", "setup": [f"{TOOLS}/glocal-ddos-filter --rate 0"]}
     rules = "".join(f"-A FORWARD -m dscp --dscp {before} -j DSCP --set-dscp {before | 1 << number}\n" for before in range(16))
     made = {"name": f"c{number}", "stateful": dice.random() < 0.5,
             "setup": [f"echo '*mangle\n{rules}COMMIT' | {tables}-restore" for tables in ("iptables", "ip6tables")]}
     if made["stateful"]:
-        made |= {"setup": made["setup"] + CONNTRACK, "transfer": {"export": "conntrack -L -o save", "import": "conntrack -R /dev/stdin"}}
+        made |= {"setup": made["setup"] + STRICT_CONNTRACK, "transfer": {"export": "conntrack -L -o save", "import": "conntrack -R /dev/stdin"}}
     elif dice.random() < 0.5:
         made["when_down"] = "pass"
     return made
@@ -57,12 +50,11 @@ def chain_text(service):
 class Churn:
     """The cluster of a seed; the docstring of a step is what the report says of it."""
 
-    def __init__(self, seed, directory):
+    def __init__(self, seed, lab):
         self.dice = dice = random.Random(seed)
-        self.directory = directory
+        self.lab = lab
         self.edges = [f"e{number}" for number in range(1, dice.choice((1, 2, 3, 3, 4, 4)) + 1)]
-        (directory / "translator.py").write_text(TRANSLATOR)
-        self.classes = [vnf_class(number, dice, directory / "translator.py") for number in range(dice.randint(2, 4))]
+        self.classes = [vnf_class(number, dice, lab) for number in range(dice.randint(2, 4))]
         self.instances = {f"{each['name']}-{number}": dice.choice(self.edges) for each in self.classes for number in range(dice.randint(1, 2))}
         self.made = 10  # the MANO numbers its own from 1
         self.scaled = set()  # the MANO's instances, with the edges they have been seen at
@@ -97,8 +89,8 @@ class Churn:
         nodes += [{"name": name, "roles": ["store", "mano", "lisp"], "control": f"10.255.0.{n}:7400"} for n, name in enumerate(STORES, 21)]
         store = dice.choice(({"slots": 8}, {"slots": 8, "register": {"etcd": "local"}}, {"backend": "etcd"}))
         self.has_own_store = "backend" not in store
-        self.file = self.write("churn.yaml", {
-            "cluster": CLUSTER, "management": "10.255.0.0/24", "underlay": underlay, "nodes": nodes, "security": {"tls": "on" if seed % 2 else "off"},
+        self.file = ClusterFile({
+            "cluster": "churn", "management": "10.255.0.0/24", "underlay": underlay, "nodes": nodes, "security": {"tls": "on" if seed % 2 else "off"},
             "lisp": {"sites": [{"name": "site", "tenant": tenant, "prefixes": prefixes_of(self.in_site), "keys": [{"secret": "word"}]}] if self.in_site else []},
             "flow": {"exact_match": dice.choice(("all", "services")), "idle_timeout": f"{IDLE_S}s"},
             "store": {"lease_ttl": "3s"} | store, "vnf_classes": [each | {"tenants": [tenant]} for each in self.classes],
@@ -109,22 +101,17 @@ class Churn:
         return "server" if self.in_site == "client" else "client"
 
     def start_site(self):
-        self.xtr = talk_to("core", XTR, self.rlocs["site"], str(self.tenant), self.in_site)
-        self.xtr.stdout.readline()
+        self.xtr = self.lab["core"].start_program("site_router", self.rlocs["site"], self.tenant, self.in_site).expect("ready")
         home = HOMES[self.in_site]
-        in_host(self.in_site, "sh", "-ec", f"ip link set eth0 down; ip link set site up; ip address add 10.{home}.0.7/32 dev site; "
-                f"ip address add 2001:db8:{home}::7/128 dev site nodad; ip route add default dev site; ip -6 route add default dev site")
+        self.lab[self.in_site].run("sh", "-ec", f"ip link set eth0 down; ip link set site up; ip address add 10.{home}.0.7/32 dev site; "
+                                   f"ip address add 2001:db8:{home}::7/128 dev site nodad; ip route add default dev site; ip -6 route add default dev site")
         for prefix in prefixes_of(self.in_site):
-            glocal("lisp", "map", prefix, self.rlocs["site"], "--iid", self.tenant)
+            self.lab.glocal("lisp", "map", prefix, self.rlocs["site"], "--iid", self.tenant)
         self.tell_site()
 
     def tell_site(self):
         for place in self.places.values() if self.in_site else ():
-            print(self.rlocs[self.edge_of[place]], file=self.xtr.stdin, flush=True)
-
-    def write(self, name, content):
-        (self.directory / name).write_text(json.dumps(content, indent=1))
-        return self.directory / name
+            self.xtr.tell(self.rlocs[self.edge_of[place]])
 
     def draw_chain(self, service):
         names = [each["name"] for each in self.classes]
@@ -168,23 +155,18 @@ class Churn:
 
     def signal(self, node, name):
         self.is_out(node)
-        pid = status_by_node()[node]["pid"]
-        in_host(node, "kill", f"-{name}", pid)
+        pid = self.lab.nodes()[node]["pid"]
+        self.lab[node].run("kill", f"-{name}", pid)
         return pid
-
-    def await_back(self, node, pid):
-        eventually(lambda: (now := status_by_node()[node]).get("ready") and now["pid"] != pid, f"{node} is back", 60)
 
     def kill(self):
         """a node is killed"""
         node = self.dice.choice((*self.edges, *self.edges, *STORES))
-        self.await_back(node, self.signal(node, "KILL"))
-        return node
+        return self.kill_without(node)
 
-    def kill_without(self, node, files):
-        pid = self.signal(node, "STOP")
-        in_host(node, "sh", "-ec", f"cd {run_directory()}/{CLUSTER}; rm -r {files}; kill -KILL {pid}")
-        self.await_back(node, pid)
+    def kill_without(self, node, *files):
+        self.is_out(node)
+        self.lab.kill(node, *files)
         return node
 
     def kill_cold(self):
@@ -198,15 +180,15 @@ class Churn:
         node = self.dice.choice(STORES)
         if not self.has_own_store:
             return "not on etcd"
-        eventually(lambda: glocal("store", "status", check=False).returncode == 0, "all slots have their copies", 60)
+        self.lab.await_store()
         return self.kill_without(node, f"{node}.store {node}.store-log {node}.store-register")
 
     def kill_stores(self):
         """all store nodes are killed at once"""
-        pids = [status_by_node()[node]["pid"] for node in STORES]
-        in_host(STORES[0], "kill", "-KILL", *pids)
+        pids = [self.lab.nodes()[node]["pid"] for node in STORES]
+        self.lab[STORES[0]].run("kill", "-KILL", *pids)
         for node, pid in zip(STORES, pids):
-            self.await_back(node, pid)
+            self.lab.await_restart(node, pid)
         return len(pids)
 
     def kill_with_instances(self):
@@ -214,14 +196,14 @@ class Churn:
         edge = self.instances[self.any_instance()]
         pid = self.signal(edge, "STOP")
         for name in filter(self.is_netns, (name for name, where in self.instances.items() if where == edge)):
-            in_host(name, "ip", "link", "delete", "in")
-        in_host(edge, "kill", "-KILL", pid)
-        self.await_back(edge, pid)
+            self.lab[name].run("ip", "link", "delete", "in")
+        self.lab[edge].run("kill", "-KILL", pid)
+        self.lab.await_restart(edge, pid)
         self.await_instances()
         return edge
 
     def await_instances(self):
-        eventually(lambda: all(in_host(name, "ip", "link", "show", "in", check=False).returncode == 0 for name in filter(self.is_netns, self.instances))
+        eventually(lambda: all(self.lab[name].succeeds("ip", "link", "show", "in") for name in filter(self.is_netns, self.instances))
                    and all(each["phase"] == "running" for each in self.list_instances() if each["name"] in self.instances), "all instances run", 60)
 
     def roam(self):
@@ -239,7 +221,7 @@ class Churn:
                  "ip link set home name eth0" if new == host else f"nsenter --net=/run/netns/{new} ip link set eth0 netns $$",
                  f"ip link set eth0 up; ip address add 10.{home}.0.7/32 dev eth0; ip address add 2001:db8:{home}::7/128 dev eth0 nodad",
                  f"ip route add default via 10.{there}.0.1 dev eth0 onlink; ip route add default via 2001:db8:{there}::1 dev eth0 onlink"]
-        in_host(host, "sh", "-ec", "; ".join(shell))
+        self.lab[host].run("sh", "-ec", "; ".join(shell))
         for address, length in (f"10.{home}.0.7", 32), (f"2001:db8:{home}::7", 128):
             eventually(lambda: self.is_known_at(host, address, length, new), f"{address} is known at {new}", 30)
         self.tell_site()
@@ -247,8 +229,8 @@ class Churn:
 
     def is_known_at(self, host, address, length, place):
         # One that only listens is found by nobody. It says something when it comes, as any does.
-        in_host(host, "bash", "-c", f"echo > /dev/udp/{'2001:db8:99::1' if length == 128 else '10.99.0.1'}/9")
-        row = subprocess.run([GLOCAL, "get", "mappings", f"{self.tenant}/{address}/{length}", "--raw"], capture_output=True).stdout
+        self.lab[host].run("bash", "-c", f"echo > /dev/udp/{'2001:db8:99::1' if length == 128 else '10.99.0.1'}/9")
+        row = self.lab.glocal("get", "mappings", f"{self.tenant}/{address}/{length}", "--raw", check=False, text=False).stdout
         return self.edge_of[place].encode() in row
 
     def wait(self):
@@ -259,10 +241,8 @@ class Churn:
     def upgrade(self):
         """a node is upgraded"""
         node = self.dice.choice((*self.edges, *self.edges, *STORES))
-        eventually(lambda: status_by_node()[node].get("uptime_s", 0) > 2, f"{node} can be told from its next self")
-        began = time.monotonic()
-        self.signal(node, "USR2")
-        eventually(lambda: (now := status_by_node()[node]).get("ready") and now["uptime_s"] < time.monotonic() - began + 1, f"{node} is back", 60)
+        self.is_out(node)
+        self.lab.reload(node)
         return node
 
     def drain_store(self):
@@ -270,34 +250,34 @@ class Churn:
         node = self.dice.choice(STORES)
         if not self.has_own_store:
             return "not on etcd"
-        glocal("store", "drain", node, "--wait")
-        glocal("store", "drain", node, "--undo")  # its slots are on their way back during the next step
+        self.lab.glocal("store", "drain", node, "--wait")
+        self.lab.glocal("store", "drain", node, "--undo")  # its slots are on their way back during the next step
         return node
 
     def kill_cut_off(self):
         """an edge is killed while it is cut off from the store"""
         edge = self.dice.choice(self.edges)
-        with fault("link", edge, "--network", "management", "--down"):
+        with self.lab.fault("link", edge, "--network", "management", "--down"):
             self.signal(edge, "KILL")
             time.sleep(4)
-        eventually(lambda: status_by_node()[edge].get("ready"), f"{edge} is back", 60)
+        eventually(lambda: self.lab.nodes()[edge].get("ready"), f"{edge} is back", 60)
         return edge
 
     def kill_actor(self, node=None):
         """an actor is killed"""
         node = node or self.dice.choice((*self.edges, *self.edges, *STORES))
-        actors = glocal_json("actors", "ls", "--node", node)["actors"]
+        actors = self.lab.glocal.json("actors", "ls", "--node", node)["actors"]
         supervisors = [each["id"] for each in actors if each["kind"] == "supervisor"]
         names = sorted(each["name"] for each in actors if each["parent"] in supervisors)
         name = self.dice.choice(names)
-        glocal("actors", "kill", name, "--node", node)
+        self.lab.glocal("actors", "kill", name, "--node", node)
         return f"{name} at {node}"
 
     def pause(self):
         """a node stands still"""
         node, seconds = self.dice.choice((*self.edges, *STORES)), self.dice.choice((1, 5))
         self.is_out(node)
-        glocal("fault", "pause", node, "--for", f"{seconds}s", "--wait")
+        self.lab.glocal("fault", "pause", node, "--for", f"{seconds}s", "--wait")
         return f"{node}, {seconds} s"
 
     def cut(self):
@@ -305,10 +285,10 @@ class Churn:
         edge, device, seconds = self.dice.choice(self.edges), self.dice.choice(("mgmt0", "underlay0")), self.dice.choice((1, 5))
         if device == "underlay0":
             self.is_out(edge)
-        in_host(edge, "ip", "link", "set", device, "down")
+        self.lab[edge].run("ip", "link", "set", device, "down")
         time.sleep(seconds)
         killed = [self.kill_actor(self.dice.choice((edge, edge, None))) for _ in range(self.dice.randint(0, 2))]
-        in_host(edge, "ip", "link", "set", device, "up")
+        self.lab[edge].run("ip", "link", "set", device, "up")
         return f"{device} of {edge}, {seconds} s" + "".join(f", and {each} is killed" for each in killed)
 
     def split(self):
@@ -318,7 +298,7 @@ class Churn:
             return "not between one edge"
         for edge in self.edges:
             self.is_out(edge)
-        glocal("fault", "partition", *one, "--network", "underlay", "--for", f"{seconds}s", "--wait")
+        self.lab.glocal("fault", "partition", *one, "--network", "underlay", "--for", f"{seconds}s", "--wait")
         return f"{' and '.join(one)} from the others, {seconds} s"
 
     def leave_behind(self):
@@ -327,15 +307,15 @@ class Churn:
         others = {name: where for name, where in instances.items() if where != edge}
         if not others:
             return "not the only one with instances"
-        lasting = {flow for flow in eventually(all_rows, "the store answers", 60) if flow.startswith("udp ") and flow.endswith(":7")}
-        in_host(edge, "ip", "link", "set", "mgmt0", "down")
+        lasting = {flow for flow in eventually(lambda: all_rows(self.lab), "the store answers", 60) if flow.startswith("udp ") and flow.endswith(":7")}
+        self.lab[edge].run("ip", "link", "set", "mgmt0", "down")
         self.edges, self.instances = [each for each in everywhere if each != edge], dict(others)
         steps = [self.dice.choice((self.break_instance, self.break_instance, self.move, self.replace)) for _ in range(2)]
         done = [f"{step.__doc__}: {step()}" for step in steps]
         self.edges, self.instances = everywhere, {name: where for name, where in instances.items() if name not in others} | self.instances
-        in_host(edge, "ip", "link", "set", "mgmt0", "up")
+        self.lab[edge].run("ip", "link", "set", "mgmt0", "up")
         # Its rows have gone with its lease. Until they are back, the flows of a host that roams are new ones.
-        eventually(lambda: lasting <= (all_rows() or {}).keys() and has_published(edge), f"{edge} has its rows again", 60)
+        eventually(lambda: lasting <= (all_rows(self.lab) or {}).keys() and has_published(self.lab, edge), f"{edge} has its rows again", 60)
         return f"{edge}, while {', and '.join(done)}"
 
     def break_instance(self):
@@ -345,8 +325,8 @@ class Churn:
             return self.kill_function(name)
         if self.class_of(name)["stateful"]:
             self.forgetful.add(name)
-        in_host(name, "ip", "link", "set", "out", "down")
-        eventually(lambda: ",UP" in in_host(name, "ip", "link", "show", "out", check=False).stdout, f"{name} is made anew", 60)
+        self.lab[name].run("ip", "link", "set", "out", "down")
+        eventually(lambda: ",UP" in self.lab[name].run("ip", "link", "show", "out", check=False).stdout, f"{name} is made anew", 60)
         self.await_instances()
         return name
 
@@ -355,12 +335,11 @@ class Churn:
             return record.read_text().split()[:1] if record.exists() else None
 
         edge = self.instances[name]
-        record = pathlib.Path(run_directory(), CLUSTER, f"{edge}.vnfs", "memif", f"{name}.pid")
-        function, its_edge = eventually(process, f"{name} runs", 60), status_by_node()[edge]["pid"]
-        in_host(edge, "kill", "-KILL", *function)
+        record = self.lab.run_directory / f"{edge}.vnfs/memif/{name}.pid"
+        function, its_edge = eventually(process, f"{name} runs", 60), self.lab.nodes()[edge]["pid"]
+        self.lab[edge].run("kill", "-KILL", *function)
         eventually(lambda: process() and process() != function, f"{name} is made anew", 60)
-        if status_by_node()[edge].get("pid") != its_edge:
-            raise Failure(f"{name} took {edge} along")
+        assert self.lab.nodes()[edge].get("pid") == its_edge, f"{name} took {edge} along"
         self.await_instances()
         return name
 
@@ -369,7 +348,7 @@ class Churn:
         name = self.any_instance()
         edge = self.dice.choice([each for each in self.edges if each != self.instances[name]] or self.edges)
         if edge != self.instances[name]:
-            glocal("vnf", "move", name, "--to", edge)
+            self.lab.glocal("vnf", "move", name, "--to", edge)
         self.instances[name] = edge
         return f"{name} to {edge}"
 
@@ -378,11 +357,11 @@ class Churn:
         old, edge = self.any_instance(), self.dice.choice(self.edges)
         self.made += 1
         new = f"{old[:2]}-{self.made}"
-        glocal("vnf", "start", new, "--class", old[:2], "--at", edge)
+        self.lab.glocal("vnf", "start", new, "--class", old[:2], "--at", edge)
         self.instances[new] = edge
         if self.class_of(old)["stateful"]:
             return f"{new} at {edge}"
-        glocal("vnf", "end", old)
+        self.lab.glocal("vnf", "end", old)
         del self.instances[old]
         return f"{new} at {edge} for {old}"
 
@@ -392,13 +371,13 @@ class Churn:
 
     def apply(self, service):
         self.draw_chain(service)
-        glocal("service", "apply", self.write("service.yaml", {"services": [service]}))
+        self.lab.apply(services=[service])
         return chain_text(service)
 
     def change_second(self):
         """a second service takes TCP"""
         if self.second and self.dice.random() < 0.5:
-            glocal("service", "rm", "tcp")
+            self.lab.glocal("service", "rm", "tcp")
             self.second = None
             return "no more"
         self.second = {"name": "tcp", "tenant": self.tenant, "priority": 1000, "match": [each | {"protocol": "tcp"} for each in self.service["match"]]}
@@ -413,7 +392,7 @@ class Churn:
         if "command" in chosen:
             chosen["command"] += " again"
         else:
-            chosen["setup"] = [f"{GLOCAL}-ddos-filter --rate 0 --sources {1024 + self.made}"] if "driver" in chosen else [*chosen["setup"], "true"]
+            chosen["setup"] = [f"{TOOLS}/glocal-ddos-filter --rate 0 --sources {1024 + self.made}"] if "driver" in chosen else [*chosen["setup"], "true"]
         self.apply_class(chosen)
 
         def is_done():
@@ -425,7 +404,7 @@ class Churn:
         return chosen["name"]
 
     def apply_class(self, chosen):
-        glocal("service", "apply", self.write("class.yaml", {"vnf_classes": [chosen | {"tenants": [self.tenant]}]}))
+        self.lab.apply(vnf_classes=[chosen | {"tenants": [self.tenant]}])
 
     def scale(self):
         """a class scales"""
@@ -441,7 +420,7 @@ class Churn:
 
     def list_instances(self):
         def answer():
-            done = glocal("vnf", "instances", "-o", "json", check=False)
+            done = self.lab.glocal("vnf", "instances", "-o", "json", check=False)
             return done.returncode == 0 and json.loads(done.stdout)
 
         listed = eventually(answer, "the store lists the instances", 60)["instances"]
@@ -449,17 +428,12 @@ class Churn:
         return listed
 
 
-def talk_to(host, program, *arguments, settings=()):
-    return subprocess.Popen([GLOCAL, "exec", host, "--", "env", *settings, "/usr/bin/python3", "-c", program, *arguments], stdin=subprocess.PIPE,
-                            stdout=subprocess.PIPE, text=True)
-
-
-def has_published(edge):
-    actors = glocal_json("actors", "ls", "--node", edge)["actors"]
+def has_published(lab, edge):
+    actors = lab.glocal.json("actors", "ls", "--node", edge)["actors"]
     return all(each["state"].get("unpublished") == 0 for each in actors if each["kind"] == "service module")
 
 
-def all_rows():
+def all_rows(lab):
     """Paths by flow; None while the store does not say."""
-    listed = glocal("flow", "ls", "-o", "json", check=False)
+    listed = lab.glocal("flow", "ls", "-o", "json", check=False)
     return {each["tuple"]: each["path"] for each in json.loads(listed.stdout)["flows"]} if listed.returncode == 0 else None
