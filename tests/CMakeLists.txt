@@ -5,11 +5,9 @@ add_test(NAME layer_check_self_test
          COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/layer_check/layer_check.py --self-test)
 set_tests_properties(layer_check layer_check_self_test PROPERTIES LABELS unit TIMEOUT 60)
 
-add_subdirectory(cli)
 add_subdirectory(edges)
 add_subdirectory(etcd)
 add_subdirectory(flow_file)
-add_subdirectory(lisp)
 add_subdirectory(system)
 add_subdirectory(faults)
 add_subdirectory(transport)

@@ -1,11 +1,10 @@
-#!/usr/bin/python3
 """Our Map-Server and Open Overlay Router's in one run: answered Map-Requests and acknowledged Map-Registers a second, and a
 second of the server's CPU time, in a closed loop from one client (window 32), at 1, 1,000 and 10,000 prefixes. Then ours alone:
 how long a change takes to reach all who are to hear of it; and what a full table costs, in memory and in requests, beside OOR's.
 
-    bench_lisp.py [--json] [--seconds S] [--prefixes N,N...] [--audience N] [--full-table N]
+    scripts/bench lisp [--json] [--seconds S] [--prefixes N,N...] [--audience N] [--full-table N]
 
-Environment: GLOCALD, LISP_LOAD and LISP_PUSH, the programs (scripts/bench lisp sets them). Registers are told apart: `refresh`
+Registers are told apart: `refresh`
 changes nothing, `change` is durable in the store of one node before it is acknowledged. They go to the node with the store, requests
 to one with the role `lisp` alone: what the store does after a change is no part of them."""
 
@@ -13,34 +12,31 @@ import argparse
 import json
 import os
 import pathlib
-import subprocess
+import shutil
 import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "tests" / "lisp"))
+from testbed import TOOLS, eventually
+from testbed.lisp import add_absent_edge, add_underlay, lisp_cluster, metric, oor_site, start_nodes, start_oor_map_server
+from testbed.machines import Machines
 
-from lab import api, cluster_file, enter, eventually, inside, is_ready, make_underlay, new_directory, sh, start_node, start_oor  # noqa: E402
-
-# `front` has the role alone, as in a cluster of some size: the store is elsewhere.
-NETS = {"ours": 21, "oor": 22, "front": 23, "client": 9}
-NODES = {"ours": ("store, mano, lisp", "10.0.21.2"), "front": ("lisp", "10.0.23.2")}
-SITES = """\
-    - {name: bench, prefixes: [10.0.0.0/8], accept_more_specifics: true, profile: oor, keys: [{secret: secret}]}
-    - {name: audience, prefixes: [172.20.0.0/16], accept_more_specifics: true, profile: full, site_id: 7, keys: [{secret: secret}]}
-"""
+PROGRAMS = TOOLS.parent / "benchmarks" / "bench_lisp"
+SKIPPED = 77  # SKIP_RETURN_CODE in CMakeLists.txt
 # Addresses of the client's, one for each who is told of a change.
 AUDIENCE = "10.9.0.0/16"
-OOR = """
-debug = 0
-operating-mode = MS
-control-iface = eth0
-lisp-site {
- eid-prefix = 10.0.0.0/8
- key-type = 1
- key = secret
- iid = 0
- accept-more-specifics = true
-}
-"""
+
+
+def start_servers(lab):
+    add_underlay(lab, ours=21, oor=22, front=23, client=9)
+    lab.ip("client", f"route add local {AUDIENCE} dev lo")
+    lab.ip("gateway", f"route add {AUDIENCE} via 10.0.9.2")
+    file = lisp_cluster("lisp", oor_site("bench", "10.0.0.0/8"), oor_site("audience", "172.20.0.0/16", profile="full", site_id=7))
+    file["lisp"]["registration_lifetime"] = "1h"  # what is registered once has to be there when the last of a full table is
+    file.add_store("ours", ["store", "mano", "lisp"], control="10.0.21.2:7400")
+    file.add_store("front", ["lisp"], control="10.0.23.2:7400")  # as in a cluster of some size, the store is elsewhere
+    add_absent_edge(file)
+    lab.use(file)
+    start_oor_map_server(lab, "oor", {"10.0.0.0/8": 0})
+    start_nodes(lab, "ours", "front")
 
 
 def resident_mb(pid):
@@ -54,42 +50,37 @@ def cpu_seconds(pid):
     return sum(map(int, fields[11:15])) / os.sysconf("SC_CLK_TCK")
 
 
-def load(address, pid, *options):
+def load(lab, address, pid, *options):
     before = cpu_seconds(pid)
-    done = inside("client", os.environ["LISP_LOAD"], "--server", address, "--from", "10.0.9.2", *options, check=True)
+    done = lab["client"].run(PROGRAMS / "lisp_load", "--server", address, "--from", "10.0.9.2", *options, timeout=None)
     out = json.loads(done.stdout)
     out["cpu_s"] = cpu_seconds(pid) - before
     out["per_cpu_s"] = out["answered"] / out["cpu_s"] if out["cpu_s"] > 0 else None
     return out
 
 
-def push(count, *options):
+def push(lab, count, *options):
     """From a change until all who asked or subscribed have heard of it."""
-    done = inside("client", os.environ["LISP_PUSH"], "--server", "10.0.23.2", "--from", "10.0.9.2", "--first", "10.9.0.1", "--site-id", "7",
-                  "--count", str(count), *options)
-    if done.returncode != 0:
-        raise RuntimeError(done.stderr)
+    done = lab["client"].run(PROGRAMS / "lisp_push", "--server", "10.0.23.2", "--from", "10.0.9.2", "--first", "10.9.0.1", "--site-id", "7",
+                             "--count", count, *options, timeout=None)
     return json.loads(done.stdout)
 
 
-def wait_for(directory, count):
+def wait_for(lab, count):
     """Until the node that is asked knows so many prefixes."""
-    known = lambda: next(int(line.rpartition(" ")[2]) for line in api(directory, "front", "/metrics").splitlines()
-                         if line.startswith("glocal_lisp_mappings"))
-    if not eventually(lambda: known() >= count):
-        raise RuntimeError(f"{known()} of {count} prefixes are known")
+    eventually(lambda: metric(lab, "front", "mappings") >= count, f"{count} prefixes are known", 60)
 
 
-def fill(directory, count, pids, seconds):
+def fill(lab, count, pids, seconds):
     """Registers `count` hosts at both, many a message, and says what each holds them in and how it answers then."""
     before = {name: resident_mb(pid) for name, pid in pids.items()}
     out = {"prefixes": count}
     for name, address in (("ours", "10.0.21.2"), ("oor", "10.0.22.2")):
-        out[f"{name}_filled_in_s"] = load(address, pids[name], "--register", "--once", "--records", "50", "--prefixes", str(count))["seconds"]
-    wait_for(directory, count)
+        out[f"{name}_filled_in_s"] = load(lab, address, pids[name], "--register", "--once", "--records", "50", "--prefixes", str(count))["seconds"]
+    wait_for(lab, count)
     out["mb"] = {name: resident_mb(pid) for name, pid in pids.items()}
     out["bytes_per_prefix"] = {name: round((out["mb"][name] - before[name]) * 2**20 / count) for name in pids}
-    out["requests"] = {name: load(address, pids[name], "--prefixes", str(count), "--seconds", seconds)
+    out["requests"] = {name: load(lab, address, pids[name], "--prefixes", str(count), "--seconds", seconds)
                        for name, address in (("front", "10.0.23.2"), ("oor", "10.0.22.2"))}
     return out
 
@@ -102,39 +93,31 @@ def main():
     arguments.add_argument("--audience", type=int, default=1000, help="who are told of a change; 0: not measured")
     arguments.add_argument("--full-table", type=int, default=0, help="prefixes registered at the end, for their memory")
     given = arguments.parse_args()
-    directory = new_directory("bench")
-    sh("ip", "-n", "client", "route", "add", "local", AUDIENCE, "dev", "lo")
-    sh("ip", "-n", "gateway", "route", "add", AUDIENCE, "via", "10.0.9.2")
-    # What is registered once has to be there when the last of a full table is.
-    file = cluster_file(directory, NODES, SITES, "  rate_limit: off\n  registration_lifetime: 1h\n")
-    ours, front = (start_node(directory, name, name, file, os.environ["GLOCALD"]) for name in NODES)
-    oor = start_oor(directory, "oor", OOR)
+    if not shutil.which("oor"):
+        print("skipped: Open Overlay Router is not installed; scripts/setup installs it")
+        sys.exit(SKIPPED)
     rows, pushes, table = [], [], None
-    try:
-        if not eventually(lambda: all(is_ready(directory, name) for name in NODES)):
-            raise RuntimeError(ours.said() + front.said())
-        servers = {"glocal": ("10.0.21.2", ours.process.pid), "oor": ("10.0.22.2", oor.process.pid)}
-        asked = {**servers, "glocal": ("10.0.23.2", front.process.pid)}
+    with Machines() as lab:
+        start_servers(lab)
+        pids = {name: lab.pid(name) for name in ("ours", "front", "oor")}
+        servers = {"glocal": ("10.0.21.2", pids["ours"]), "oor": ("10.0.22.2", pids["oor"])}
+        asked = {**servers, "glocal": ("10.0.23.2", pids["front"])}
         for count in given.prefixes.split(","):
             for server, (address, pid) in servers.items():
                 common = ["--prefixes", count, "--seconds", given.seconds]
                 # Each once with another locator, then again with the first: both are changes.
-                first = load(address, pid, *common, "--register", "--once", "--rloc", "10.0.9.3")
-                change = load(address, pid, *common, "--register", "--once")
-                refresh = load(address, pid, *common, "--register")
+                first = load(lab, address, pid, *common, "--register", "--once", "--rloc", "10.0.9.3")
+                change = load(lab, address, pid, *common, "--register", "--once")
+                refresh = load(lab, address, pid, *common, "--register")
                 if server == "glocal":
-                    wait_for(directory, int(count))
-                requests = load(*asked[server], *common)
+                    wait_for(lab, int(count))
+                requests = load(lab, *asked[server], *common)
                 for what, row in (("first register", first), ("change", change), ("refresh", refresh), ("request", requests)):
                     rows.append({"server": server, "what": what, **row})
         if given.audience > 0:
-            pushes = [{"how": how, **push(given.audience, *options)} for how, options in (("Map-Notify", ()), ("SMR", ("--smr",)))]
+            pushes = [{"how": how, **push(lab, given.audience, *options)} for how, options in (("Map-Notify", ()), ("SMR", ("--smr",)))]
         if given.full_table > 0:
-            pids = {"ours": ours.process.pid, "front": front.process.pid, "oor": oor.process.pid}
-            table = fill(directory, given.full_table, pids, given.seconds)
-    finally:
-        for one in (front, ours, oor):
-            one.stop()
+            table = fill(lab, given.full_table, pids, given.seconds)
     for row in rows:
         peer = next(one for one in rows if one["server"] == "oor" and (one["what"], one["prefixes"]) == (row["what"], row["prefixes"]))
         row["ratio"] = row["per_second"] / peer["per_second"]
@@ -160,6 +143,4 @@ def main():
 
 
 if __name__ == "__main__":
-    enter(__file__)
-    make_underlay(NETS)
     main()

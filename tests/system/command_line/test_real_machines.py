@@ -1,92 +1,72 @@
 """Commands reach nodes that `glocal up` has not started, by their cluster file: one by its socket, two over TCP with a token,
-one of them with TLS.
-Usage: real_machines_test.py GLOCAL GLOCALD"""
+one of them with TLS."""
 
-import contextlib
-import http.client
 import json
 import os
-import pathlib
 import shutil
-import socket
-import subprocess
-import sys
-import tempfile
-import time
+import signal
 import unittest
 
-GLOCAL, GLOCALD = sys.argv.pop(1), sys.argv.pop(1)
+from testbed import GLOCAL, GLOCALD, ClusterFile, eventually
+from testbed.machines import Machines
+
 STORES = ("s1", "s2", "s3")
-# The edge is on another machine, and its 127.0.0.2 is not this one's.
-CLUSTER = """cluster: real
-management: 0.0.0.0/0
-security: {certificates: pki, tls: on}
-underlay: {routers: [r]}
-store: {slots: 4}
-nodes:
-  - {name: e1, roles: [edge, mano], control: "192.0.2.1:7400", api: {listen: "127.0.0.2:API"}, underlay: {router: r, rloc: "fd00::2/64", gateway: "fd00::1"}}
-  - {name: s1, roles: [store], control: "127.0.0.1:PORT"}
-  - {name: s2, roles: [store], control: "127.0.0.2:PORT", api: {listen: "127.0.0.2:API", token_file: token, read_token_file: read, metrics_token_file: metrics, tls: off}}
-  - {name: s3, roles: [store], control: "127.0.0.3:PORT", api: {listen: "0.0.0.0:ANY", token_file: token}}
-"""
+
+
+def cluster_file():
+    file = ClusterFile.empty("real", management="0.0.0.0/0", security={"certificates": "pki", "tls": "on"}, store={"slots": 4})
+    # The edge is on another machine, and its 127.0.0.2 is not this one's.
+    file.add_edge("e1", roles=["edge", "mano"], control="192.0.2.1:7400", api={"listen": "127.0.0.2:9100"},
+                  underlay={"router": "core", "rloc": "fd00::2/64", "gateway": "fd00::1"})
+    file.add_store("s1", ["store"], control="127.0.0.1:7400")
+    file.add_store("s2", ["store"], control="127.0.0.2:7400", api={"listen": "127.0.0.2:9100", "tls": "off", "token_file": "token",
+                                                                   "read_token_file": "read", "metrics_token_file": "metrics"})
+    file.add_store("s3", ["store"], control="127.0.0.3:7400", api={"listen": "0.0.0.0:9101", "token_file": "token"})
+    return file
 
 
 class RealMachines(unittest.TestCase):
     def setUp(self):
-        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        text = CLUSTER
-        for name in ("PORT", "API", "ANY"):
-            held = self.enterContext(socket.socket())
-            held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            held.bind(("0.0.0.0", 0))
-            text = text.replace(name, str(held.getsockname()[1]))
-        self.file = self.root / "cluster.yaml"
-        self.file.write_text(text)
+        self.lab = self.enterContext(Machines())
+        self.lab.add("here")
+        self.here, self.root, self.file = self.lab["here"], self.lab.directory, self.lab.use(cluster_file())
         self.token("token", "a-token-of-this-cluster")
         self.token("read", "a-token-that-only-reads")
         self.token("metrics", "a-token-for-prometheus")
-        subprocess.run([GLOCAL, "check", self.file], check=True, stdout=subprocess.DEVNULL)
+        self.lab.glocal("check", self.file)
         self.issue("pki")
-        self.nodes = {}
-        self.addCleanup(lambda: self.stop(*self.nodes))
         self.start(*STORES)
         self.await_status("healthy", lambda done: done.returncode == 0)
 
     def token(self, name, word):
-        (self.root / name).touch(0o600)
-        (self.root / name).write_text(word)
-        return str(self.root / name)
+        return self.lab.write(name, word, 0o600)
 
     def issue(self, directory):
         for words in (["init", self.file], ["issue", self.file, "--all"]):
-            subprocess.run([GLOCAL, "certs", *words, "--dir", self.root / directory], check=True, stderr=subprocess.DEVNULL)
-        return str(self.root / directory / "ca.crt")
+            self.lab.glocal("certs", *words, "--dir", self.root / directory)
+        return self.root / directory / "ca.crt"
 
     def start(self, *names):
         for name in names:
-            run = self.root / ("run" if name == "s1" else "elsewhere") / name
-            self.nodes[name] = subprocess.Popen([GLOCALD, "--config", self.file, "--node", name, "--run-dir", run, "--data-dir", self.root / name],
-                                                stderr=subprocess.DEVNULL)
+            run = self.root / ("near" if name == "s1" else "elsewhere") / name
+            self.lab.start_daemon(name, "here", GLOCALD, "--config", self.file, "--node", name, "--run-dir", run, "--data-dir", self.root / name)
 
     def stop(self, *names):
         for name in names:
-            self.nodes[name].kill()
-            self.nodes[name].wait()
+            self.lab.stop_daemon(name, signal.SIGKILL)
 
     def command(self, *words, **environment):
-        return {"args": [GLOCAL, *words, "--cluster", self.file], "text": True,
-                "env": os.environ | {"GLOCAL_RUN_DIR": str(self.root / "run")} | environment}
+        return ["env", f"GLOCAL_RUN_DIR={self.root}/near", *(f"{name}={value}" for name, value in environment.items()),
+                GLOCAL, *words, "--cluster", self.file]
 
     def glocal(self, *words, expect=0, **environment):
-        done = subprocess.run(**self.command(*words, **environment), capture_output=True, timeout=120)
+        done = self.here.run(*self.command(*words, **environment), check=False)
         if expect is not None:
             self.assertEqual(done.returncode, expect, done.stdout + done.stderr)
         return done
 
     def await_status(self, what, holds):
-        end = time.monotonic() + 60
-        while not holds(done := self.glocal("store", "status", expect=None)):
-            self.assertLess(time.monotonic(), end, f"not {what}: {done.stdout}{done.stderr}")
+        eventually(lambda: holds(self.glocal("store", "status", expect=None)), what, 60)
 
     def test_status_has_all_that_can_be_asked_and_says_why_not_the_rest(self):
         done = self.glocal("status", "-o", "json", expect=7)
@@ -97,45 +77,35 @@ class RealMachines(unittest.TestCase):
     def test_events_need_only_the_read_token_and_the_console_follows_a_restart(self):
         reader = {"GLOCAL_TOKEN_FILE": str(self.root / "read")}
         self.assertIn("node s2 is up", self.glocal("events", expect=7, **reader).stdout)
-        with subprocess.Popen(**self.command("ui"), stdout=subprocess.PIPE) as ui:
-            try:
-                host, _, token = ui.stdout.readline().strip().removeprefix("http://").partition("/#token=")
+        address, _, token = self.here.start(*self.command("ui"), stderr=None).line().strip().partition("/#token=")
 
-                def get(name):
-                    connection = self.enterContext(contextlib.closing(http.client.HTTPConnection(host, timeout=60)))
-                    connection.request("GET", "/api/" + name, headers={"Authorization": "Bearer " + token})
-                    return json.load(connection.getresponse())
+        def get(name):
+            return json.loads(self.here.run("curl", "--silent", "--noproxy", "*", "--oauth2-bearer", token, f"{address}/api/{name}").stdout)
 
-                self.assertIn("another machine", get("cluster")["nodes"][0]["error"])
-                end = time.monotonic() + 60
-                for starts in (1, 2):
-                    while sum(event["count"] for event in get("events") if event["text"] == "node s3 is up") < starts:
-                        self.assertLess(time.monotonic(), end, f"the timeline lacks start {starts} of s3")
-                        time.sleep(0.1)
-                    self.stop("s3")
-                    self.start("s3")
-            finally:
-                ui.terminate()
+        self.assertIn("another machine", get("cluster")["nodes"][0]["error"])
+        for starts in (1, 2):
+            eventually(lambda: sum(event["count"] for event in get("events") if event["text"] == "node s3 is up") >= starts,
+                       f"the timeline has start {starts} of s3", 60)
+            self.stop("s3")
+            self.start("s3")
 
     def test_rows_are_written_read_and_watched_at_each_node(self):
         for name in STORES:
             self.glocal("put", "user", "k", name, "--node", name)
             self.assertEqual(self.glocal("get", "user", "k").stdout.strip(), name)
-            with subprocess.Popen(**self.command("watch", "user", "k", "--node", name, "-o", "json"), stdout=subprocess.PIPE) as watch:
+            with self.here.start(*self.command("watch", "user", "k", "--node", name, "-o", "json"), stderr=None) as watch:
                 # A backup may serve it, which hears of the commit later than the writer.
-                is_told = any(json.loads(line).get("value") == name for line in watch.stdout)
-                watch.terminate()
-            self.assertTrue(is_told)
+                self.assertTrue(any(json.loads(line).get("value") == name for line in watch.stdout))
 
     def test_input_and_output_that_fail_are_no_success(self):
         self.glocal("put", "user", "k", "kept")
         directory = os.open(self.root, os.O_RDONLY)
         self.addCleanup(os.close, directory)
-        self.assertEqual(subprocess.run(**self.command("put", "user", "k", "-"), stdin=directory).returncode, 2)
+        self.assertEqual(self.here.run(*self.command("put", "user", "k", "-"), stdin=directory, check=False).returncode, 2)
         self.assertEqual(self.glocal("get", "user", "k").stdout, "kept\n")
         with open("/dev/full", "w") as full:
             for verb in ("get", "watch"):
-                self.assertEqual(subprocess.run(**self.command(verb, "user", "k"), stdout=full, timeout=60).returncode, 1)
+                self.assertEqual(self.here.start(*self.command(verb, "user", "k"), stdout=full, stderr=None).wait(60), 1)
 
     def test_a_wrong_or_missing_token_is_said(self):
         wrong = self.token("wrong", "the-token-of-another-cluster")
@@ -180,7 +150,3 @@ class RealMachines(unittest.TestCase):
         self.await_status("said", lambda done: "directories of different stores" in done.stdout)
         for name in STORES:
             self.assertEqual(self.glocal("get", "user", "k", "--node", name, "--timeout", "60").stdout.strip(), "saved")
-
-
-if __name__ == "__main__":
-    unittest.main()
