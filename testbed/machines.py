@@ -13,6 +13,8 @@ from testbed.waiting import Failure, eventually
 
 # Takes the words of `glocal exec NAME -- COMMAND`, so that a Host works here too.
 EXEC = ("sh", "-c", 'name=$2; shift 3; exec ip netns exec "$name" "$@"', "sh")
+# For `ethtool -K`: a veth then sends frames of its MTU, as a card does, and its peer can merge them with `gro on`.
+AS_A_CARD = "tso off gso off tx-udp-segmentation off tx-udp_tnl-segmentation off tx-udp_tnl-csum-segmentation off"
 
 
 def _child_of(program: Program) -> int:
