@@ -1,23 +1,16 @@
 """Times each command and each request of the API once, and prints a Markdown table of seconds."""
 
 import argparse
-import functools
-import pathlib
 import shlex
+import signal
 import subprocess
-import sys
 import time
 
-TOP = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(TOP / "scripts" / "demo.d"), str(TOP / "tests" / "system")]
+from benchmarks.bench_commands.api_calls import FLOW, SERVICE, time_calls
+from testbed import GLOCAL, ClusterFile, Lab
+from testbed.large_clusters import with_pops, with_services
 
-import many_edges  # type: ignore[import]  # noqa: E402
-import many_services  # type: ignore[import]  # noqa: E402
-from api_calls import FLOW, SERVICE, time_calls  # noqa: E402
-from figure3 import CLUSTER, CONFIG, DECIDER, EDGES  # noqa: E402
-from lab import GLOCAL, Report, await_edges, edited, glocal, glocal_json, in_host, run_directory, run_scenario  # noqa: E402
-from lab import status_by_node  # noqa: E402
-
+DECIDER, EDGES_OF_FIGURE3 = "sub-edge", 4
 # In an order in which each finds what it needs. Those that watch run for the time that they are given; `actors top` and `ui` have no end,
 # and `demo` makes a cluster of its own.
 COMMANDS = f"""\
@@ -62,51 +55,51 @@ FLOWS_PER_SOURCE = 100
 Times = dict[str, str]
 
 
-def timed(command: list[str], directory: pathlib.Path, limit_s: int = 60) -> str:
+def timed(lab: Lab, *arguments: object, limit_s: int = 60) -> str:
     """Its seconds, and its exit code unless that is 0; 124 is that of the limit."""
     began = time.monotonic()
-    code = subprocess.run(["timeout", str(limit_s), *command], cwd=directory, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
-                          stderr=subprocess.DEVNULL).returncode
+    code = subprocess.run(["timeout", str(limit_s), *lab.glocal.words(*arguments)], cwd=lab.directory, env=lab.glocal.environment,
+                          stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL).returncode
     return f"{time.monotonic() - began:.2f}" + (f" (exit {code})" if code else "")
 
 
-def cluster_text(kind: str, directory: pathlib.Path, options: argparse.Namespace) -> str:
+def cluster_file(kind: str, options: argparse.Namespace) -> ClusterFile:
     if kind == "edges":
-        return str(many_edges.cluster_file(directory, options.edges - len(EDGES)).read_text())
+        return with_pops(options.edges - EDGES_OF_FIGURE3)
     if kind == "small":
-        return CONFIG.read_text()
-    return edited(many_services.cluster_file(directory, options.services - 2, 0, True).read_text(),
-                  [("flow: {", f"flow: {{capacity: {max(65536, options.flows * 3 // 2)}, idle_timeout: 1h, ")])
+        return ClusterFile.shipped("figure3")
+    file = with_services(options.services - 2)
+    file["flow"].update(capacity=max(65536, options.flows * 3 // 2), idle_timeout="1h")
+    return file
 
 
-def begin_flows(count: int) -> int:
+def begin_flows(lab: Lab, count: int) -> int:
     """Sends again what was lost, a few times. Returns how many flows the edge has."""
     sources, held = max(1, count // FLOWS_PER_SOURCE), 0
     for _ in range(3):
-        in_host("subscriber", sys.executable, "-c", SENDER, 0, sources, timeout=900)
-        if (held := status_by_node()[DECIDER]["edge"]["flows"]) >= count * 0.95:
+        lab["subscriber"].python(SENDER, 0, sources, timeout=900)
+        if (held := lab.edge(DECIDER)["flows"]) >= count * 0.95:
             break
     return held
 
 
-def measure(kind: str, options: argparse.Namespace, times: Times, _: Report, directory: pathlib.Path) -> None:
-    with_lisp = edited(cluster_text(kind, directory, options), [("roles: [store, mano]", "roles: [store, mano, lisp]")])
-    for name, text in {"cluster.yaml": with_lisp, **FILES}.items():
-        (directory / name).write_text(text)
-    times["`up`"] = timed([str(GLOCAL), "up", "cluster.yaml", "--timeout", "10m"], directory, 660)
-    glocal("service", "apply", directory / "datagrams.yaml")
-    await_edges(list(EDGES), "datagrams", 120)
-    times["flows in the cluster"] = str(begin_flows(options.flows if kind == "flows" else FLOWS_PER_SOURCE))
-    times.update(time_calls([f"{run_directory()}/{CLUSTER}/{node}.sock" for node in (DECIDER, "store1", "store2", "store3", "dc1")]))
-    words = {"PATH": glocal_json("flow", "show", FLOW)["flows"][0]["path"], "GLOCAL": str(GLOCAL)}
+def measure(lab: Lab, kind: str, options: argparse.Namespace) -> Times:
+    file = cluster_file(kind, options)
+    file.node("store1")["roles"].append("lisp")
+    for name, text in FILES.items():
+        lab.write(name, text)
+    times = {"`up`": timed(lab, "up", lab.use(file), "--timeout", "10m", limit_s=660)}
+    lab.glocal("service", "apply", lab.directory / "datagrams.yaml")
+    lab.await_edges("datagrams", timeout_s=120)
+    times["flows in the cluster"] = str(begin_flows(lab, options.flows if kind == "flows" else FLOWS_PER_SOURCE))
+    times.update(time_calls([str(lab.api(node).path) for node in (DECIDER, "store1", "store2", "store3", "dc1")]))
+    words = {"PATH": lab.glocal.json("flow", "show", FLOW)["flows"][0]["path"], "GLOCAL": GLOCAL}
     for line in COMMANDS.replace("\n", "; ").split("; "):
-        command = [str(GLOCAL), *(words.get(word, word) for word in shlex.split(line))]
-        times[f"`{line.replace(FLOW, 'TUPLE')}`"] = timed(command, directory)
-    times["`down`"] = timed([str(GLOCAL), "down"], directory)
-    glocal("up", CONFIG)  # for run_scenario to take down
+        times[f"`{line.replace(FLOW, 'TUPLE')}`"] = timed(lab, *(words.get(word, word) for word in shlex.split(line)))
+    return times | {"`down`": timed(lab, "down")}
 
 
-def main() -> int:
+def main() -> None:
     kinds = ("small", "edges", "flows")
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("kinds", nargs="*", metavar="CLUSTER", help=f"of {', '.join(kinds)}; all if none is given")
@@ -116,13 +109,15 @@ def main() -> int:
     options = parser.parse_args()
     if unknown := set(options.kinds) - set(kinds):
         parser.error(f"no cluster {', '.join(sorted(unknown))}")
-    columns: dict[str, Times] = {kind: {} for kind in options.kinds or kinds}
-    failures = [run_scenario(functools.partial(measure, kind, options, times), CLUSTER) for kind, times in columns.items()]
+    signal.signal(signal.SIGTERM, signal.default_int_handler)  # so that the lab is taken down
+    columns: dict[str, Times] = {}
+    for kind in options.kinds or kinds:
+        with Lab() as lab:
+            columns[kind] = measure(lab, kind, options)
     print(f"\n| | {' | '.join(columns)} |\n|---|{'---|' * len(columns)}")
     for row in dict.fromkeys(row for times in columns.values() for row in times):
         print(f"| {row} | {' | '.join(times.get(row, '-') for times in columns.values())} |")
-    return max(failures)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    main()

@@ -2,19 +2,15 @@
 
 import argparse
 import pathlib
-import sys
 import time
 from collections.abc import Callable
 
-TOP = pathlib.Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(TOP / "scripts" / "demo.d"), str(TOP / "tests" / "system")]
+from testbed import Failure, Lab, eventually
+from testbed.browser import Page, browser, console
+from testbed.large_clusters import with_pops
+from testbed.report import Report, demo_parser, run_demo
 
-from browser import Page, browser, console  # noqa: E402
-from figure3 import CLUSTER, EDGES  # noqa: E402
-from lab import Failure, Report, daemons, edited, eventually, fault, glocal, run_scenario  # noqa: E402
-from many_edges import cluster_file  # type: ignore[import]  # noqa: E402
-
-INSTANCES_OF_FIGURE3 = 4
+EDGES_OF_FIGURE3 = INSTANCES_OF_FIGURE3 = 4
 
 
 def cpu_shares(pids: list[int], lasting: list[pathlib.Path], seconds: float) -> tuple[float, float]:
@@ -43,32 +39,32 @@ def shown_at(holds: Callable[[], bool]) -> float:
     return time.time()
 
 
-def time_failures(report: Report, page: Page) -> None:
-    with fault("vnf", "opt-2", "--swallow"):
+def time_failures(lab: Lab, report: Report, page: Page) -> None:
+    with lab.fault("vnf", "opt-2", "--swallow"):
         shown = shown_at(lambda: page.shows(".instance.bad", "opt-2"))
         noticed = page.driver.execute_script("""
             const asked = await fetch('/api/events', {headers: {Authorization: 'Bearer ' + localStorage.token}});
             return (await asked.json()).findLast(event => event.text.startsWith('instance opt-2 is down')).time_us / 1e6""")
         report.figure("from an edge's noticing a failed function to the screen", f"{shown - noticed:.2f} s")
-    with fault("kill", "inet-edge"):
+    with lab.fault("kill", "inet-edge"):
         killed = time.time()
         report.figure("from an edge's death to the screen", f"{shown_at(lambda: page.shows('.box.bad', 'inet-edge')) - killed:.2f} s")
 
 
-def run(report: Report, directory: pathlib.Path, options: argparse.Namespace) -> None:
-    pops = options.edges - len(EDGES)
-    config = cluster_file(directory, pops)
+def run(lab: Lab, report: Report, options: argparse.Namespace) -> None:
+    pops = options.edges - EDGES_OF_FIGURE3
+    file = with_pops(pops)
     hosts = [f"pop-{n}" for n in range(pops)] or ["dc1"]
-    more = "".join(f"  - {{name: plain-{n}, class: plain, node: {hosts[n % len(hosts)]}}}\n"
-                   for n in range(options.instances - INSTANCES_OF_FIGURE3))
-    config.write_text(edited(config.read_text(), [("\ninstances:\n", "  - {name: plain, driver: netns}\n\ninstances:\n" + more)]))
-    glocal("up", config, "--timeout", 600, timeout=660)
+    file.add("vnf_classes", name="plain", driver="netns")
+    for n in range(options.instances - INSTANCES_OF_FIGURE3):
+        file.add_instance(f"plain-{n}", "plain", hosts[n % len(hosts)])
+    lab.up(file, timeout_s=600)
     time.sleep(11)  # links are measured, and the threads that have answered `up` end
-    pids = [int(line.split()[0]) for line in daemons(CLUSTER)]
+    pids = lab.daemons()
     lasting = [task for pid in pids for task in pathlib.Path(f"/proc/{pid}/task").iterdir()]
     without = cpu_shares(pids, lasting, options.seconds)
     began = time.time()
-    with console() as address:
+    with console(lab) as address:
         report.figure("from the start of 'glocal ui' to its address", f"{time.time() - began:.2f} s")
         with browser() as page:
             began = time.time()
@@ -79,16 +75,16 @@ def run(report: Report, directory: pathlib.Path, options: argparse.Namespace) ->
             time.sleep(4)  # the nodes' past events have them asked early twice
             for what, closed, opened in zip(("nodes", "nodes' API threads"), without, cpu_shares(pids, lasting, options.seconds)):
                 report.figure(f"{what}, share of a core", f"{closed:.1%} without the console, {opened:.1%} with it")
-            time_failures(report, page)
+            time_failures(lab, report, page)
             if options.screenshot:
                 page.save(options.screenshot)
 
 
 if __name__ == "__main__":
-    parser = argparse.ArgumentParser(description=__doc__)
+    parser = demo_parser(__doc__)
     parser.add_argument("--edges", type=int, default=100)
     parser.add_argument("--instances", type=int, default=INSTANCES_OF_FIGURE3)
     parser.add_argument("--seconds", type=float, default=15, help="of each measurement of the nodes' processor time")
     parser.add_argument("--screenshot", type=pathlib.Path, help="save the topology there")
     given = parser.parse_args()
-    sys.exit(run_scenario(lambda report, directory: run(report, directory, given), CLUSTER))
+    run_demo(lambda lab, report: run(lab, report, given), given)
