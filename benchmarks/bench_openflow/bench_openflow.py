@@ -4,27 +4,13 @@ Figure 3 gets a second subscriber at an edge without a switch, and both open con
 entries for UDP flows. It loses them several times, and the edge and ovs-ofctl write the same ones again in turns; the time from
 the oldest entry to the newest counts, by the switch's own clock."""
 
-import argparse
-import functools
-import pathlib
 import statistics
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts" / "demo.d"))
+from testbed import ClusterFile, Lab, eventually
+from testbed.ovs import Switch, add_switches
+from testbed.report import Report, demo_parser, run_demo
+from testbed.web import GOOD
 
-from figure3 import CLUSTER, CONFIG, EDGES, GOOD  # noqa: E402
-from lab import Report, await_edges, edited, eventually, glocal, in_host, run_scenario, running  # noqa: E402
-from ovs import Switch, with_switches  # noqa: E402
-
-PLAIN_EDGE = """  - name: plain-edge
-    roles: [edge]
-    control: 10.255.0.15:7400
-    underlay: {router: core, rloc: 172.16.5.2/30, gateway: 172.16.5.1}
-    attachments:
-      - {name: subscribers, gateway: 10.1.1.1/24, host: {name: neighbour, addresses: [10.1.1.7/24]}}
-"""
-FILE = with_switches(edited(CONFIG.read_text(), [("nodes:\n", "nodes:\n" + PLAIN_EDGE), ("10.1.0.0/24, dest", "10.1.0.0/23, dest")]),
-                     ("sub-edge",))
 # The time until a closed port refuses: a first packet's way through the chain, and an answer's.
 CONNECT = f"""
 import socket, time
@@ -50,11 +36,11 @@ ROUNDS = 5
 FOREIGN_TABLE = 5
 
 
-def first_packets(report: Report) -> None:
+def first_packets(lab: Lab, report: Report) -> None:
     times: dict[str, list[float]] = {"subscriber": [], "neighbour": []}
     for _ in range(ROUNDS):
         for host, seen in times.items():
-            seen += [1e3 * float(line) for line in in_host(host, sys.executable, "-c", CONNECT).stdout.split()]
+            seen += [1e3 * float(line) for line in lab[host].python(CONNECT).stdout.split()]
     with_switch, without = (statistics.median(seen) for seen in times.values())
     report.figure("a first packet and its answer, median, with and without the switch (aim: 1 ms more)",
                   f"{with_switch:.2f} ms, {without:.2f} ms")
@@ -64,19 +50,19 @@ def rate_of(ages: list[float]) -> float:
     return len(ages) / (max(ages) - min(ages))
 
 
-def installs(report: Report, count: int) -> None:
-    switch, ours, theirs = Switch("sub-edge"), [], []
+def installs(lab: Lab, report: Report, count: int) -> None:
+    switch, ours, theirs = Switch(lab, "sub-edge"), [], []
 
     def is_filled() -> bool:
         return int(switch.ofctl("dump-aggregate", "table=1,udp").rpartition("flow_count=")[2]) == count
 
-    with running("subscriber", sys.executable, "-c", SEND, count):
+    with lab["subscriber"].start_python(SEND, count):
         eventually(is_filled, "each flow has its entry", 120)
         same = "".join(f"table={FOREIGN_TABLE}," + entry.text.replace("goto_table:2", f"goto_table:{FOREIGN_TABLE + 1}") + "\n"
                        for entry in switch.flows("udp"))
         for _ in range(ROUNDS):
             switch.ofctl("del-flows", "table=1,udp")
-            eventually(lambda: switch.offload()["entries"] >= count and is_filled(), "the edge has written them again", 60)
+            eventually(lambda: bool(switch.offload()["entries"] >= count) and is_filled(), "the edge has written them again", 60)
             ours.append(rate_of([entry.age_s for entry in switch.flows("udp")]))
             switch.ofctl("add-flows", "-", input=same)
             theirs.append(rate_of([entry.age_s for entry in switch.entries() if entry.table == FOREIGN_TABLE]))
@@ -86,18 +72,19 @@ def installs(report: Report, count: int) -> None:
                   f"{statistics.median(ours):.0f}, {statistics.median(theirs):.0f}; ratio {ratio:.2f}")
 
 
-def run(count: int, report: Report, directory: pathlib.Path) -> None:
-    file = directory / "openflow.yaml"
-    file.write_text(FILE)
-    glocal("up", file)
-    await_edges((*EDGES, "plain-edge"), "web")
-    first_packets(report)
-    installs(report, count)
+def run(lab: Lab, report: Report, count: int) -> None:
+    file = ClusterFile.shipped("figure3")
+    add_switches(file, "sub-edge")
+    neighbour = {"name": "neighbour", "addresses": ["10.1.1.7/24"]}
+    file.add_edge("plain-edge", {"name": "subscribers", "gateway": "10.1.1.1/24", "host": neighbour})
+    file.service("web")["match"][0]["source"] = "10.1.0.0/23"
+    lab.up(file)
+    first_packets(lab, report)
+    installs(lab, report, count)
 
 
 if __name__ == "__main__":
-    parser = argparse.ArgumentParser(description=__doc__.split("\n\n")[0])
+    parser = demo_parser(__doc__)
     parser.add_argument("--flows", type=int, default=10_000, help="how many entries are written")
-    parser.add_argument("--json", type=pathlib.Path, help="write the figures there")
     options = parser.parse_args()
-    sys.exit(run_scenario(functools.partial(run, options.flows), CLUSTER, options.json))
+    run_demo(lambda lab, report: run(lab, report, options.flows), options)

@@ -1,6 +1,6 @@
 #pragma once
 // An OpenFlow switch as far as its controller can tell: it answers requests and keeps tables, and forwards nothing.
-// tests/system/openflow_switch.py has the real one.
+// tests/system/offload/test_openflow_switch.py has the real one.
 
 #include "dataplane/offload/openflow/controller.hpp"
 
