@@ -149,7 +149,8 @@ struct api_config {
 /// RADIUS accounting (RFC 2866) as a source of members.
 struct radius_config {
   endpoint listen;
-  std::string secret_file;
+  /// One of the two is empty.
+  std::string secret, secret_file;
   /// The sets that gateways may change.
   std::vector<std::string> sets;
   /// For a session that names none of them; empty: it is in no set.

@@ -358,31 +358,37 @@ syntax<security_settings> security_keys() {
       });
 }
 
+syntax<std::string> secret_text() {
+  return text()
+      .with_schema(R"("maxLength": )" + std::to_string(longest_secret))
+      .checked([](const yaml_field& in, std::string& out) {
+        if (out.size() > longest_secret)
+          in.error("the secret has " + std::to_string(out.size()) + " characters",
+                   "at most " + std::to_string(longest_secret) + " are possible");
+      });
+}
+
+/// `what` has its secret in the cluster file or in a file of its own.
+void check_one_secret(const yaml_field& in, const std::string& what) {
+  const bool given = in.find("secret").has_value();
+  if (in.is_map() && given == in.find("secret_file").has_value())
+    in.error(what + (given ? " with both 'secret' and 'secret_file'" : " without a secret"),
+             "write 'secret: TEXT', or 'secret_file: PATH' to keep it out of this file");
+}
+
 syntax<lisp_key_config> lisp_key_keys() {
   using self = lisp_key_config;
-  const auto secret = text()
-                          .with_schema(R"("maxLength": )" + std::to_string(longest_secret))
-                          .checked([](const yaml_field& in, std::string& out) {
-                            if (out.size() > longest_secret)
-                              in.error("the secret has " + std::to_string(out.size()) + " characters",
-                                       "at most " + std::to_string(longest_secret) + " are possible");
-                          });
   const auto algorithms = non_empty(list_of(choice<std::uint8_t>({{"sha1", 1}, {"sha256", 2}, {"sha256-hkdf", 3}})),
                                     "'algorithms' is empty", "name some, or remove the key to allow all");
   return mapping<self>("lisp_key", "a key",
                        {
                            {"id", &self::id, number<std::uint8_t>(0, 255), "The key id in LISP messages."},
-                           {"secret", &self::secret, secret, "The shared secret; give this or `secret_file`."},
+                           {"secret", &self::secret, secret_text(), "The shared secret; give this or `secret_file`."},
                            {"secret_file", &self::secret_file, file_path(), "A file with the secret; mode 0600."},
                            {"algorithms", &self::algorithms, algorithms, "The HMACs that may use the key."},
                        },
                        exactly_one_of("secret", "secret_file"))
-      .checked([](const yaml_field& in, self&) {
-        const bool given = in.find("secret").has_value();
-        if (in.is_map() && given == in.find("secret_file").has_value())
-          in.error(given ? "a key with both 'secret' and 'secret_file'" : "a key without a secret",
-                   "write 'secret: TEXT', or 'secret_file: PATH' to keep it out of this file");
-      });
+      .checked([](const yaml_field& in, self&) { check_one_secret(in, "a key"); });
 }
 
 syntax<lisp_site_config> lisp_site_keys() {
@@ -568,19 +574,23 @@ syntax<radius_config> radius_keys() {
                                                {"NAS-Port-Id", 87},
                                                {"Framed-Pool", 88}});
   return mapping<self>(
-      "radius", "a node's RADIUS accounting",
-      {
-          {"listen", &self::listen, endpoint_read_by(&yaml_reader::listen_endpoint),
-           "The UDP address; the usual port is 1813.", required},
-          {"secret_file", &self::secret_file, file_path(), "The secret that the gateways share; mode 0600.", required},
-          {"sets", &self::sets,
-           non_empty(one_or_list_of(name()), "'sets' is empty", "name the sets that gateways may change"),
-           "The sets that gateways may change.", required},
-          {"set_attribute", &self::set_attribute, attribute, "The attribute that names a session's sets."},
-          {"label_attribute", &self::label_attribute, attribute, "The attribute that becomes the label."},
-          {"default_set", &self::default_set, name(), "For sessions that name none of `sets`.",
-           if_absent("they are in no set")},
-      });
+             "radius", "a node's RADIUS accounting",
+             {
+                 {"listen", &self::listen, endpoint_read_by(&yaml_reader::listen_endpoint),
+                  "The UDP address; the usual port is 1813.", required},
+                 {"secret", &self::secret, secret_text(),
+                  "The secret that the gateways share; give this or `secret_file`."},
+                 {"secret_file", &self::secret_file, file_path(), "A file with the secret; mode 0600."},
+                 {"sets", &self::sets,
+                  non_empty(one_or_list_of(name()), "'sets' is empty", "name the sets that gateways may change"),
+                  "The sets that gateways may change.", required},
+                 {"set_attribute", &self::set_attribute, attribute, "The attribute that names a session's sets."},
+                 {"label_attribute", &self::label_attribute, attribute, "The attribute that becomes the label."},
+                 {"default_set", &self::default_set, name(), "For sessions that name none of `sets`.",
+                  if_absent("they are in no set")},
+             },
+             exactly_one_of("secret", "secret_file"))
+      .checked([](const yaml_field& in, self&) { check_one_secret(in, "'radius'"); });
 }
 
 syntax<std::optional<openflow_config>> openflow_keys() {

@@ -12,7 +12,7 @@
 namespace glocal::node::radius {
 
 expected<std::unique_ptr<server>, std::string> server::start(const radius_config& config, recorder record) {
-  auto secret = read_secret_line(config.secret_file);
+  auto secret = config.secret_file.empty() ? config.secret : read_secret_line(config.secret_file);
   if (!secret)
     return unexpected{to_string(secret.error())};
   socket_address address{config.listen.address, config.listen.port};
