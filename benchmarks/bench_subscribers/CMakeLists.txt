@@ -1,4 +1,5 @@
 # No test fails for a time: this shows that each step is carried out.
-add_test(NAME bench_subscribers COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/bench_subscribers.py --members 10000 --seconds 0.5 --output ${CMAKE_CURRENT_BINARY_DIR})
+add_test(NAME bench_subscribers COMMAND Python3::Interpreter -m benchmarks.bench_subscribers.bench_subscribers
+         --members 10000 --seconds 0.5 --output ${CMAKE_CURRENT_BINARY_DIR} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
 glocal_cluster_tests(bench_subscribers)
 set_tests_properties(bench_subscribers PROPERTIES ENVIRONMENT "GLOCAL_BUILD=${CMAKE_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")

@@ -14,5 +14,3 @@ foreach(file ${files})
     set_tests_properties(${name} PROPERTIES TIMEOUT 1200 COST 300)
   endif()
 endforeach()
-
-include(scripts.cmake)

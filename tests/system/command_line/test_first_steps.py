@@ -34,6 +34,15 @@ class FirstStepsTest(unittest.TestCase):
                 self.assertEqual(self.glocal("init", kind, f"{kind}.yaml").returncode, 0)
                 self.assertEqual(self.glocal("check", f"{kind}.yaml").returncode, 0)
 
+    def test_radius_needs_exactly_one_secret(self):
+        text = self.glocal("init", "isp", "-").stdout
+        for secret, says in (("", "'radius' without a secret"), ("secret: a, secret_file: b, ", "with both"), ("secret: '', ", "is empty")):
+            with self.subTest(secret):
+                (self.directory / "isp.yaml").write_text(text.replace("secret: only-for-labs, ", secret))
+                done = self.glocal("check", "isp.yaml")
+                self.assertEqual(done.returncode, 3)
+                self.assertIn(says, done.stderr)
+
     def test_init_replaces_a_file_only_when_it_is_told_to(self):
         file = self.directory / "cluster.yaml"
         file.write_text("mine")

@@ -1,0 +1,184 @@
+"""What happens in a day, and in which order."""
+
+import contextlib
+import functools
+import random
+from collections.abc import Iterator
+
+from testbed import Failure, eventually
+from testbed.access import DhcpClient, account
+from testbed.provider.day import KID, NEWS, TIMEOUT_S, Day, Event
+from testbed.provider.network import ADULT, GOOD, SUBSCRIBER, birdc
+
+NODES = ("sub1", "border1", "dc1", "store3", "sub2", "border2", "dc2")
+
+
+@contextlib.contextmanager
+def kill(node: str, day: Day) -> Iterator[None]:
+    with day.lab.fault("kill", node):
+        yield
+
+
+@contextlib.contextmanager
+def cut_off(node: str, day: Day) -> Iterator[None]:
+    with day.lab.fault("partition", node):
+        yield
+
+
+@contextlib.contextmanager
+def drain(node: str, day: Day) -> Iterator[None]:
+    """A datacentre's instances get no new flows. Three store nodes can't spare one, so that drain must be refused."""
+    glocal = day.lab.glocal
+    if node not in day.lab.file.names("edge"):
+        refused = glocal("store", "drain", node, check=False)
+        day.find("the drain is refused", [] if "too few store nodes" in refused.stderr else [f"exit code {refused.returncode}"])
+        yield
+        return
+    instances = [instance["name"] for instance in day.lab.file["instances"] if instance["node"] == node]
+    for name in instances:
+        glocal("vnf", "drain", name, "--no-wait")
+    done = glocal("edge", "drain", node, check=False)
+    day.find("the drain says whether traffic stays", [] if done.returncode == (7 if instances else 0) else [done.stderr.strip()])
+    yield
+    glocal("edge", "drain", node, "--undo")
+    for name in instances:
+        glocal("vnf", "drain", name, "--undo")
+
+
+@contextlib.contextmanager
+def reload(node: str, day: Day) -> Iterator[None]:
+    day.lab.reload(node)
+    yield
+
+
+@contextlib.contextmanager
+def lose_the_internet(day: Day) -> Iterator[None]:
+    birdc(day.lab, "upstream", "disable", '"edge*"')
+    yield
+    birdc(day.lab, "upstream", "enable", '"edge*"')
+
+
+@contextlib.contextmanager
+def lose_the_store(day: Day) -> Iterator[None]:
+    """The nodes go on, and so do their edges; only their management network fails."""
+    with day.lab.fault("partition", "dc1", "--network", "management"), day.lab.fault("partition", "dc2", "--network", "management"):
+        yield
+
+
+@contextlib.contextmanager
+def block_by_set(day: Day) -> Iterator[None]:
+    day.lab.glocal("set", "add", "adult", *NEWS)
+    with day.forbidding("nothing reaches the newly blocked site", "subscriber", KID, NEWS):
+        yield
+    day.lab.glocal("set", "remove", "adult", *NEWS)
+    day.await_open("subscriber", KID, NEWS)
+
+
+@contextlib.contextmanager
+def block_by_service(day: Day) -> Iterator[None]:
+    match = [{"source": f"{source}/{128 if ':' in source else 32}", "destination": site} for source, site in zip(SUBSCRIBER, NEWS)]
+    day.lab.apply(services=[{"name": "court-order", "priority": 300, "match": match, "chain": ["blocker"]}])
+    day.lab.await_edges("court-order")
+    with day.forbidding("nothing reaches the newly blocked site", "subscriber", SUBSCRIBER, NEWS):
+        yield
+    day.lab.glocal("service", "rm", "court-order")
+    day.await_open("subscriber", SUBSCRIBER, NEWS)
+
+
+@contextlib.contextmanager
+def block_at_firewalls(day: Day) -> Iterator[None]:
+    firewall = day.lab.file.copy().vnf_class("firewall")
+    firewall["setup"] += [f"nft insert rule inet firewall forward {ip} daddr {site} drop" for ip, site in zip(("ip", "ip6"), NEWS)]
+    day.lab.apply(vnf_classes=[firewall])
+    with day.forbidding("nothing reaches the newly blocked site", "subscriber", SUBSCRIBER, NEWS):
+        yield
+    day.lab.glocal("vnf", "rollback", "firewall")
+    for instance in day.lab.glocal.json("vnf", "instances")["instances"]:
+        if instance["phase"] == "replacing":  # it would wait for the end of the subscribers' connections
+            day.lab.glocal("vnf", "drain", instance["name"], "--undo")
+    day.await_open("subscriber", SUBSCRIBER, NEWS)
+
+
+@contextlib.contextmanager
+def laptop_stays(day: Day) -> Iterator[None]:
+    """A kid's, with a lease and an address by SLAAC. The broadband gateway tells one datacentre of its start, the other of its stop."""
+    def tell(node: str, status: str) -> None:
+        radius = day.lab.file.node(node)["radius"]
+        secret = radius.get("secret") or (day.lab.directory / radius["secret_file"]).read_text()
+        if not account(day.lab["store3"], radius["listen"], secret, status, "lee", f"Framed-IP-Address = {addresses[0]}",
+                       f"Framed-IPv6-Address = {addresses[1]}", 'Filter-Id = "kids"'):
+            raise Failure(f"{node} does not answer the RADIUS {status}")
+
+    def have_all_edges_the_change() -> bool:
+        kids = day.lab.glocal.json("set", "show", "kids")
+        return all(edge["position"] == kids["position"] for edge in kids["edges"].values())
+
+    client = DhcpClient(day.lab, "laptop")
+    addresses = (client.address, day.lab["laptop"].sh(f"ip route get {GOOD.v6}").partition(" src ")[2].split()[0])
+    tell("dc1", "Start")
+    eventually(have_all_edges_the_change, "all edges know the new kid", TIMEOUT_S)
+    day.begin_traffic("laptop", addresses)
+    with day.forbidding("nothing of the laptop reaches the adult site", "laptop", addresses, ADULT):
+        yield
+    tell("dc2", "Stop")
+    day.await_open("laptop", addresses, ADULT)
+    day.traffic.pop("laptop").end()
+    client.leave()
+
+
+@contextlib.contextmanager
+def home_stays(day: Day) -> Iterator[None]:
+    """A home router, with a delegated prefix."""
+    client = DhcpClient(day.lab, "home", "-6", "-P")
+    day.begin_traffic("home", [client.address])
+    yield
+    day.traffic.pop("home").end()
+    client.leave()
+
+
+class Visit:
+    """Two events of one subscriber. Whichever happens first is its coming."""
+
+    def __init__(self, host: str) -> None:
+        self._host, self._stay = host, contextlib.ExitStack()
+        self._has_come = False
+
+    @contextlib.contextmanager
+    def _come(self, day: Day) -> Iterator[None]:
+        self._stay.enter_context({"laptop": laptop_stays, "home": home_stays}[self._host](day))
+        yield
+
+    @contextlib.contextmanager
+    def _go(self, _: Day) -> Iterator[None]:
+        self._stay.close()
+        yield
+
+    def next_event(self) -> Event:
+        self._has_come = not self._has_come
+        return Event(f"{self._host} comes", self._come) if self._has_come else Event(f"{self._host} goes", self._go)
+
+
+FAULTS = {"kill": kill, "cut off": cut_off, "drain": drain, "reload": reload}
+
+
+def fault_of(fault: str, node: str) -> Event:
+    # A subscriber's flows are counted at its edge, and the collector is at store3.
+    loses_records = (node.startswith("sub") and fault != "drain") or (node, fault) == ("store3", "cut off")
+    return Event(f"{fault} {node}", functools.partial(FAULTS[fault], node), loses_records=loses_records)
+
+
+EVENTS = {event.name: event for event in (
+    Event("block a site by a set", block_by_set), Event("block a site by a service", block_by_service),
+    Event("block a site at the firewalls", block_at_firewalls),
+    Event("lose the Internet", lose_the_internet, is_outage=True), Event("lose the store", lose_the_store, is_outage=True),
+    *(fault_of(fault, node) for fault in FAULTS for node in NODES))}
+VISITORS = ("laptop", "home")
+WHOLE_DAY = [*VISITORS, *EVENTS, *VISITORS]
+SHORT_DAY = [*VISITORS, "block a site by a set", "drain border2", "reload sub2", "cut off border1", "kill sub1", "laptop", "kill dc2"]
+
+
+def plan(names: list[str], seed: int = 0) -> list[Event]:
+    """Seed 0 keeps the order. A visitor comes at its first mention, and goes at the next."""
+    visits = {host: Visit(host) for host in VISITORS}
+    order = random.Random(seed).sample(names, len(names)) if seed else names
+    return [visits[name].next_event() if name in visits else EVENTS[name] for name in order]

@@ -1,0 +1,20 @@
+"""Checks of the day that glocal does not meet yet. They are made and shown, and fail nothing. Deleting a row turns its check on."""
+
+from fnmatch import fnmatch
+
+SESSIONS = "Connections outlive their function"
+RIGHT_ANSWERS = "Right answers by default, where features meet"
+STATUS = "A console and a status that can be believed"
+
+# The check, the events in which it may fail, and the title of the issue that will mend it.
+KNOWN_FAILURES = [
+    ("connections of * live", "kill dc?", SESSIONS),
+    ("connections of * live", "cut off dc?", SESSIONS),
+    ("nothing reaches the newly blocked site", "block a site at the firewalls", SESSIONS),
+    ("* of home *", "* sub1", RIGHT_ANSWERS),
+    ("status is true", "lose the Internet", STATUS),
+]
+
+
+def issue_of(check: str, event: str) -> str | None:
+    return next((title for checks, events, title in KNOWN_FAILURES if fnmatch(check, checks) and fnmatch(event, events)), None)

@@ -1,0 +1,59 @@
+"""An upgrade as docs/operations.md describes it: new programs are installed, and one node after the other is reloaded.
+
+$GLOCAL_RELEASED_PACKAGE is the path of the last release's Debian package."""
+
+import os
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from testbed import TOOLS, Lab
+from testbed.provider.day import Day, reference_file
+from testbed.provider.events import NODES, plan
+from testbed.store import SteadyWriter
+
+pytestmark = pytest.mark.long
+
+
+def install_this_build(directory):
+    """As dpkg does it: a running program keeps its former file."""
+    for program in filter(Path.is_file, TOOLS.glob("glocal*")):
+        Path(shutil.copy(program, directory / "new")).replace(directory / program.name)
+
+
+def stored(lab):
+    commands = (("set", "export", "kids"), ("set", "export", "adult"), ("service", "history", "court-order"),
+                ("service", "show", "internet"), ("vnf", "show", "cgnat"))
+    return [sorted(lab.glocal(*command).stdout.splitlines()) for command in commands]
+
+
+def test_a_provider_on_the_last_release_is_upgraded_under_traffic(report, tmp_path):
+    if not (package := os.environ.get("GLOCAL_RELEASED_PACKAGE")):
+        pytest.skip("$GLOCAL_RELEASED_PACKAGE names no package")
+    subprocess.run(["dpkg-deb", "--extract", package, tmp_path], check=True)
+    installed = tmp_path / "usr" / "bin"
+    with Lab(tools=installed) as lab:
+        file = reference_file()
+        for node in file.names("mano"):  # 0.2.0 takes the secret only from a file
+            radius = file.node(node)["radius"]
+            radius["secret_file"] = lab.write("radius.secret", radius.pop("secret"), 0o600)
+        lab.up(file)
+        day = Day(lab, report)
+        comes, change, *reloads, goes = plan(["laptop", "block a site by a service", *(f"reload {node}" for node in NODES), "laptop"])
+        day.live(comes)
+        day.live(change)
+        before = stored(lab)
+
+        install_this_build(installed)
+        with SteadyWriter(lab) as writer:
+            for reload in reloads:
+                day.live(reload)
+
+        for name, node in lab.nodes().items():
+            assert int(lab[name].sh(f"stat --dereference --format=%i /proc/{node['pid']}/exe")) == (installed / "glocald").stat().st_ino
+        assert not writer.lost()
+        assert stored(lab) == before
+        day.live(goes)
+        day.end()
