@@ -1,5 +1,6 @@
 #include "actors/lisp/udp_endpoint.hpp"
 
+#include "base/os/socket_buffer.hpp"
 #include "base/socket_address.hpp"
 
 #include <netinet/in.h>
@@ -18,9 +19,6 @@
 
 namespace glocal::lisp {
 namespace {
-
-/// A second of 100,000 requests of 100 B each.
-constexpr int receive_buffer_bytes = 8 << 20;
 
 /// Who is not alone has company coming: waiting for it so long makes one wake-up and two system calls do for many, and
 /// a datagram that is alone waits for nobody.
@@ -145,7 +143,7 @@ expected<void, std::string> udp_endpoint::listen(const ip_address& address, std:
   if (fd < 0)
     return failed();
   const int on = 1;
-  (void)::setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &receive_buffer_bytes, sizeof receive_buffer_bytes);
+  size_socket_buffer(fd, socket_buffer::receive, largest_receive_buffer_bytes); // a second of 100,000 requests
   if (address.is_v4())
     (void)::setsockopt(fd, IPPROTO_IP, IP_PKTINFO, &on, sizeof on);
   else {

@@ -2,6 +2,7 @@
 
 #include "base/hash.hpp"
 #include "base/log.hpp"
+#include "base/os/socket_buffer.hpp"
 #include "dataplane/wire/vlan_tag.hpp"
 
 #include <algorithm>
@@ -126,11 +127,9 @@ socket_or_error packet_socket::make() {
       !set(PACKET_IGNORE_OUTGOING, 1) ||
       !set(PACKET_RX_RING, tpacket_req{page, ring_bytes / page, slot_bytes, ring_frames}))
     return last_error();
-  // Long frames wait beside the ring, and those that are sent count until a card is through with them. Without
-  // privileges net.core.rmem_max and wmem_max are the bounds.
-  for (const auto& [forced, modest] : {std::pair{SO_RCVBUFFORCE, SO_RCVBUF}, {SO_SNDBUFFORCE, SO_SNDBUF}})
-    if (!set_option(number, SOL_SOCKET, forced, ring_bytes))
-      (void)set_option(number, SOL_SOCKET, modest, ring_bytes);
+  // Long frames wait beside the ring, and those that are sent count until a card is through with them.
+  for (const auto which : {socket_buffer::receive, socket_buffer::send})
+    size_socket_buffer(number, which, ring_bytes);
   auto* mapped = mmap(nullptr, ring_bytes, PROT_READ | PROT_WRITE, MAP_SHARED, number, 0);
   if (mapped == MAP_FAILED)
     return last_error();

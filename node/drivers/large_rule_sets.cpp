@@ -1,6 +1,7 @@
 #include "node/drivers/large_rule_sets.hpp"
 
 #include "base/os/descriptor.hpp"
+#include "base/os/socket_buffer.hpp"
 
 #include <array>
 #include <bit>
@@ -66,10 +67,8 @@ bool grow_buffer(int listener, const seccomp_notif& request) {
   const descriptor socket{static_cast<int>(::syscall(SYS_pidfd_getfd, process.get(), request.data.args[0], 0))};
   if (socket_option(socket, SO_DOMAIN) != AF_NETLINK || socket_option(socket, SO_PROTOCOL) != NETLINK_NETFILTER)
     return false;
-  const auto set = [&](int name) {
-    return ::setsockopt(socket.get(), SOL_SOCKET, name, &transaction_bytes, sizeof transaction_bytes) == 0;
-  };
-  return set(SO_SNDBUFFORCE) || set(SO_SNDBUF); // an ordinary user's node gets as much as net.core.wmem_max
+  // An ordinary user's node gets as much as net.core.wmem_max.
+  return size_socket_buffer(socket.get(), socket_buffer::send, transaction_bytes) > 0;
 }
 
 void answer_buffer_requests(const descriptor& listener, const descriptor& done) {

@@ -2,6 +2,7 @@
 
 #include "base/log.hpp"
 #include "base/os/descriptor.hpp"
+#include "base/os/socket_buffer.hpp"
 #include "dataplane/offload/openflow/layout.hpp"
 #include "dataplane/overlay/encapsulation.hpp"
 #include "node/openflow/ovs_bridge.hpp"
@@ -92,8 +93,7 @@ void deepen_queues(const openflow_config& of, int holder) {
     if (::getsockopt(copy.get(), SOL_SOCKET, SO_DOMAIN, &family, &size) != 0 || family != AF_PACKET)
       continue;
     constexpr int queue_bytes = 4 << 20;
-    if (::setsockopt(copy.get(), SOL_SOCKET, SO_RCVBUFFORCE, &queue_bytes, sizeof queue_bytes) != 0)
-      (void)::setsockopt(copy.get(), SOL_SOCKET, SO_RCVBUF, &queue_bytes, sizeof queue_bytes);
+    size_socket_buffer(copy.get(), socket_buffer::receive, queue_bytes);
   }
 }
 

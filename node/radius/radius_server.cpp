@@ -1,6 +1,7 @@
 #include "node/radius/radius_server.hpp"
 
 #include "base/os/secret_file.hpp"
+#include "base/os/socket_buffer.hpp"
 #include "base/os/thread.hpp"
 #include "base/socket_address.hpp"
 
@@ -20,7 +21,7 @@ expected<std::unique_ptr<server>, std::string> server::start(const radius_config
   if (!socket || ::bind(socket.get(), address.get(), address.size) != 0)
     return unexpected{"RADIUS can't listen at " + to_string(config.listen) + ": " + std::strerror(errno)};
   const int waiting_bytes = 4 << 20; // a gateway that starts sends all its sessions at once
-  (void)::setsockopt(socket.get(), SOL_SOCKET, SO_RCVBUF, &waiting_bytes, sizeof waiting_bytes);
+  size_socket_buffer(socket.get(), socket_buffer::receive, waiting_bytes);
   spdlog::info("RADIUS accounting listens at {}", to_string(config.listen));
   return std::make_unique<server>(std::move(socket), std::move(*secret), std::move(record));
 }

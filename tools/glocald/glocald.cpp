@@ -3,6 +3,7 @@
 #include "base/log.hpp"
 #include "base/memory.hpp"
 #include "base/os/processors.hpp"
+#include "base/os/socket_buffer.hpp"
 #include "dataplane/dpdk/socket_closer.hpp"
 #include "node/config/config.hpp"
 #include "node/config/flow_sizing.hpp"
@@ -89,6 +90,12 @@ std::size_t processors_for(const glocal::node::cluster_config& config, const arg
   return given.processors > 0 && self.cpus.empty()
              ? given.processors
              : glocal::node::processors_of(config, self, glocal::usable_processors());
+}
+
+void warn_of_small_buffers(const glocal::node::node_config& node) {
+  if (node.has(glocal::node::role::edge) || node.has(glocal::node::role::lisp) || node.radius)
+    if (const auto shortfall = glocal::socket_buffer_shortfall())
+      spdlog::warn("sockets: {}", *shortfall);
 }
 
 /// The systemd unit and `glocal up` allow the heaps that two workers need. REQUIRES: there is no other thread.
@@ -214,6 +221,7 @@ int run_node(const arguments& given) try {
     start_socket_closer();
   glocal::start_logging(given.node, given.log_level, given.log_format);
   spdlog::info("processors: {}; worker threads: {}", processors, threads.workers);
+  warn_of_small_buffers(*config->find_node(given.node));
   allow_heaps_for(threads.workers);
   if (!reserve_memory(*config, given.node))
     return std::uint64_t{config->store.reserve_mib} << 20 > glocal::usable_memory_bytes() ? host_unfit : not_yet;

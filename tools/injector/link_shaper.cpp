@@ -1,6 +1,7 @@
 #include "tools/injector/link_shaper.hpp"
 
 #include "base/hash.hpp"
+#include "base/os/socket_buffer.hpp"
 #include "base/random.hpp"
 #include "base/socket_address.hpp"
 #include "node/drivers/named_namespace.hpp"
@@ -110,7 +111,7 @@ public:
                 ::setsockopt(sender_.get(), SOL_PACKET, PACKET_QDISC_BYPASS, &on, sizeof on) == 0 &&
                 ::bind(sender_.get(), reinterpret_cast<const sockaddr*>(&there), sizeof there) == 0,
             "open a packet socket on " + interface);
-    ::setsockopt(sender_.get(), SOL_SOCKET, SO_SNDBUF, &buffer_bytes, sizeof buffer_bytes);
+    size_socket_buffer(sender_.get(), socket_buffer::send, buffer_bytes);
 
     ifreq request{};
     std::string_view{"glocal-tap%d"}.copy(request.ifr_name, IFNAMSIZ - 1);

@@ -1,5 +1,6 @@
 #include "actors/edge/records/collector.hpp"
 
+#include "base/os/socket_buffer.hpp"
 #include "base/socket_address.hpp"
 
 #include <algorithm>
@@ -16,18 +17,18 @@ std::string collector::name() const {
 }
 
 bool collector::connect() {
-  constexpr int on = 1, buffer_bytes = 4 << 20;
+  constexpr int on = 1;
   const bool is_v4 = address_.is_v4();
   descriptor made{::socket(is_v4 ? AF_INET : AF_INET6, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)};
   socket_address to{address_, port_};
   // Without RECVERR the kernel keeps to itself that a host is unreachable.
   if (!made ||
       ::setsockopt(made.get(), is_v4 ? SOL_IP : SOL_IPV6, is_v4 ? IP_RECVERR : IPV6_RECVERR, &on, sizeof on) != 0 ||
-      ::setsockopt(made.get(), SOL_SOCKET, SO_SNDBUF, &buffer_bytes, sizeof buffer_bytes) != 0 ||
       ::connect(made.get(), to.get(), to.size) != 0) {
     failure_ = errno;
     return false;
   }
+  size_socket_buffer(made.get(), socket_buffer::send, largest_send_buffer_bytes);
   socket_ = std::move(made);
   return true;
 }
