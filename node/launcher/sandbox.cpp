@@ -4,6 +4,7 @@
 #include <csignal>
 #include <cstdio>
 #include <cstring>
+#include <fstream>
 #include <optional>
 #include <thread>
 
@@ -31,6 +32,8 @@ struct message {
   char at[64];
 };
 
+constexpr int sandbox_namespaces = CLONE_NEWNS | CLONE_NEWNET | CLONE_NEWPID | CLONE_NEWIPC;
+constexpr const char* no_user_namespace = "cannot create namespaces inside a user namespace";
 constexpr auto creation_timeout = 10s;
 /// How long the holder lets processes end by themselves.
 constexpr auto holder_grace = 5s;
@@ -140,17 +143,11 @@ void mount_all(int said, const std::string& kept) {
 
 /// Between creator and holder: its PID namespace only takes effect for children. Ends at once.
 [[noreturn]] void make_namespaces(int said, int go, const std::string& kept) {
-  constexpr int namespaces = CLONE_NEWNS | CLONE_NEWNET | CLONE_NEWPID | CLONE_NEWIPC;
-  const auto user = ::geteuid();
-  const auto group = ::getegid();
-  bool user_namespace = false;
-  if (::unshare(namespaces) != 0) {
-    if (errno != EPERM || ::unshare(CLONE_NEWUSER) != 0)
-      fail(said, "cannot create namespaces");
-    user_namespace = true;
-    if (!become_namespace_root(user, group) || ::unshare(namespaces) != 0)
-      fail(said, "cannot create namespaces inside a user namespace");
-  }
+  const bool user_namespace = ::unshare(sandbox_namespaces) != 0;
+  if (user_namespace && errno != EPERM)
+    fail(said, "cannot create namespaces");
+  if (user_namespace && !enter_user_namespace())
+    fail(said, no_user_namespace);
   const auto holder = ::fork();
   if (holder < 0)
     fail(said, "fork");
@@ -182,10 +179,26 @@ std::string reason(const std::optional<message>& what) {
     return "the sandbox's init process exited or did not answer in time";
   if (what->what != message::kind::failed)
     return "the sandbox's init process sent an unexpected message";
-  return std::string{what->at} + ": " + std::strerror(what->code);
+  const std::string at = what->at;
+  return at + ": " + std::strerror(what->code) + (at == no_user_namespace ? "; " + user_namespace_remedy() : "");
 }
 
 } // namespace
+
+bool enter_user_namespace() {
+  const auto user = ::geteuid();
+  const auto group = ::getegid();
+  // Ubuntu's AppArmor lets the first step succeed, and withholds the capabilities that the others take.
+  return ::unshare(CLONE_NEWUSER) == 0 && become_namespace_root(user, group) && ::unshare(sandbox_namespaces) == 0;
+}
+
+std::string user_namespace_remedy() {
+  int is_restricted = 0;
+  std::ifstream{"/proc/sys/kernel/apparmor_restrict_unprivileged_userns"} >> is_restricted;
+  return is_restricted != 0
+             ? "AppArmor restricts them; run as root, or: sysctl kernel.apparmor_restrict_unprivileged_userns=0"
+             : "run as root, or: sysctl kernel.unprivileged_userns_clone=1 user.max_user_namespaces=10000";
+}
 
 expected<sandbox, std::string> sandbox::create(const std::filesystem::path& kept, const recorder& record) {
   int said[2], go[2];

@@ -49,4 +49,10 @@ private:
   bool user_namespace_ = false;
 };
 
+/// Makes the caller root of a new user namespace, with namespaces of a sandbox's kinds in it. False: see errno.
+/// REQUIRES: the caller is a child process with one thread.
+[[nodiscard]] bool enter_user_namespace();
+/// What an ordinary user can do on this machine when that fails.
+[[nodiscard]] std::string user_namespace_remedy();
+
 } // namespace glocal::node

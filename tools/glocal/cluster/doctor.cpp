@@ -1,5 +1,6 @@
 // doctor: tries what `up` will do, in a sandbox of its own that it removes again, instead of guessing from versions.
 
+#include "base/os/socket_buffer.hpp"
 #include "dataplane/classify/huge_memory.hpp"
 #include "dataplane/offload/tc/tc_program.hpp"
 #include "node/config/register_ports.hpp"
@@ -99,6 +100,8 @@ private:
                   ? " for the classifier's rules"
                   : "; lookups in 100,000 rules or more are up to 4 times slower; to fix it: sysctl "
                     "vm.nr_hugepages=512, or: echo madvise > /sys/kernel/mm/transparent_hugepage/enabled")});
+    const auto shortfall = socket_buffer_shortfall();
+    found_.push_back({"socket buffers", !shortfall, true, shortfall.value_or("as large as nodes ask for")});
     struct statvfs space {};
     const bool known = ::statvfs("/tmp", &space) == 0;
     const auto free = known ? std::uint64_t{space.f_bavail} * space.f_frsize : 0;
@@ -138,13 +141,11 @@ private:
   }
 
   void kernel() {
-    auto user =
-        from_errno("user namespaces", try_in_child([] { return ::unshare(CLONE_NEWUSER) == 0; }), "can be created");
+    auto user = from_errno("user namespaces", try_in_child(node::enter_user_namespace), "can be created and used");
     user.optional = ::geteuid() == 0;
     if (!user.ok)
-      user.detail +=
-          user.optional ? "; VNF instances need them: sysctl user.max_user_namespaces=10000"
-                        : "; run as root, or: sysctl kernel.unprivileged_userns_clone=1 user.max_user_namespaces=10000";
+      user.detail += user.optional ? "; VNF instances need them: sysctl user.max_user_namespaces=10000"
+                                   : "; " + node::user_namespace_remedy();
     found_.push_back(std::move(user));
     found_.push_back(from_errno("packet sockets", try_in_child([] {
                                   if (::unshare(CLONE_NEWNET) != 0 && ::unshare(CLONE_NEWUSER | CLONE_NEWNET) != 0)
