@@ -3,10 +3,11 @@ pkg_check_modules(MNL REQUIRED IMPORTED_TARGET GLOBAL libmnl)
 glocal_library(glocal_drivers
   SOURCES function_cgroups.cpp function_files.cpp function_sandbox.cpp large_rule_sets.cpp memif_driver.cpp
           named_namespace.cpp netns_driver.cpp network_editor.cpp
-          container_launcher.cpp function_log.cpp function_variables.cpp image_driver.cpp image_source.cpp
-          image_store.cpp vm_launcher.cpp
+          container_launcher.cpp function_log.cpp function_variables.cpp image_architecture.cpp image_driver.cpp
+          image_source.cpp image_store.cpp vm_launcher.cpp
   LINKS glocal_config glocal_process nlohmann_json::nlohmann_json PkgConfig::MNL)
 glocal_test(images_test SOURCES function_log_test.cpp image_store_test.cpp LINKS glocal_drivers)
+glocal_test(image_driver_test LABEL netns SOURCES image_driver_test.cpp GROUPS root LINKS glocal_drivers)
 glocal_fuzzer(image_fuzz SOURCES image_fuzz.cpp LINKS glocal_drivers)
 pkg_check_modules(NFTABLES REQUIRED IMPORTED_TARGET GLOBAL libnftables)
 glocal_library(glocal_vnf_drivers

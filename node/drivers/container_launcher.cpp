@@ -21,11 +21,33 @@ done)";
 constexpr auto unpack_image = R"(
 read -r _ _ ids </proc/self/uid_map
 [ "$ids" != 1 ] || one_user=--rootless
-umoci --log error unpack $one_user --image "$image" /run/container || {
+said=$(umoci --log error unpack $one_user --image "$image" /run/container 2>&1) || {
   status=$?
+  printf '%s\n' "$said"
+  case $said in *chown*'invalid argument'*)
+    echo "that file has a user or group id above 65535, which a function does not have; change it in the image"
+  esac
   [ $status -lt 128 ] || echo "its files take memory; give the class more 'resources.memory_mib'"
   exit $status
 })";
+
+/// Makes the directories on its input, one a line, as `mkdir -p` would in the container: links lead within its root.
+constexpr auto make_volumes = R"sh(root=/run/container/rootfs
+while IFS= read -r left; do
+  at= links=0
+  while [ -n "$left" ]; do
+    left=${left%/}/; part=${left%%/*}; left=${left#*/}
+    case $part in '' | .) continue ;; ..) at=${at%/*}; continue ;; esac
+    if [ -L "$root$at/$part" ]; then
+      [ $((links += 1)) -le 40 ] || { printf '%s: too many levels of symbolic links\n' "$at/$part"; exit 1; }
+      left=$(readlink "$root$at/$part")/$left
+      case $left in /*) at= ;; esac
+    else
+      at=$at/$part
+      [ -e "$root$at" ] || mkdir -m 755 "$root$at" || exit
+    fi
+  done
+done)sh";
 
 /// runc refuses to start without a mount of cgroups, and needs nothing of it: the sandbox is in the instance's already.
 constexpr auto run_container = R"(exec unshare --mount --cgroup sh -c '
@@ -70,6 +92,27 @@ nlohmann::json container_process(nlohmann::json process, const model::vnf_class&
   return process;
 }
 
+/// An image's `VOLUME`s, one a line. umoci has made each a tmpfs from "none", which would hide the image's files there.
+std::string volumes_in(const nlohmann::json& mounts) {
+  std::string out;
+  for (const auto& each : mounts)
+    if (each.value("source", "") == "none")
+      out += each.value("destination", "") + '\n';
+  return out;
+}
+
+/// The class's, and those that an image expects of its runtime.
+expected<std::map<std::string, std::string>, std::string> files_for(const sandbox_step& run, const model::vnf_class& of,
+                                                                    const std::string& name) {
+  const auto resolvers = run("reading /etc/resolv.conf", "cat /etc/resolv.conf || true", "", true);
+  if (!resolvers)
+    return unexpected{resolvers.error()};
+  auto out = of.files;
+  out.try_emplace("/etc/hosts", "127.0.0.1 localhost\n::1 localhost ip6-localhost\n127.0.1.1 " + name + "\n");
+  out.try_emplace("/etc/resolv.conf", *resolvers);
+  return out;
+}
+
 /// Leaves a bundle of the OCI runtime specification in /run/container.
 expected<void, std::string> make_bundle(const sandbox_step& run, const model::vnf_class& of,
                                         const std::vector<std::string>& variables, const std::string& name) {
@@ -82,11 +125,17 @@ expected<void, std::string> make_bundle(const sandbox_step& run, const model::vn
   auto unpacked = nlohmann::json::parse(*text, nullptr, false);
   if (!unpacked.contains("process") || !unpacked["process"].is_object())
     return unexpected{std::string{"the image's configuration can't be read"}};
+  if (const auto volumes = volumes_in(unpacked["mounts"]); !volumes.empty())
+    if (const auto done = run("creating the volumes", make_volumes, volumes, false); !done)
+      return unexpected{done.error()};
+  const auto files = files_for(run, of, name);
+  if (!files)
+    return unexpected{files.error()};
   auto mounts = nlohmann::json::array();
   for (const auto* shared : {"/proc", "/dev", "/sys"})
     mounts.push_back(bind_mount(shared, shared));
   // As mounts, which runc keeps inside the container whatever links the image has.
-  for (const auto& [path, content] : of.files) {
+  for (const auto& [path, content] : *files) {
     const auto file = "/run/container/file" + std::to_string(mounts.size());
     if (const auto done = run("writing " + path, "file=" + file + "; cat >$file && chmod 755 $file", content, true);
         !done)

@@ -2,6 +2,7 @@
 
 #include "base/os/descriptor.hpp"
 #include "base/sha256.hpp"
+#include "node/drivers/image_architecture.hpp"
 #include "node/process.hpp"
 
 #include <nlohmann/json.hpp>
@@ -25,8 +26,6 @@ namespace fs = std::filesystem;
 
 constexpr std::string_view oci_manifest = "application/vnd.oci.image.manifest.v1+json";
 constexpr auto tag_annotation = "org.opencontainers.image.ref.name";
-/// What registries take as a manifest (OCI distribution specification, "Pushing Manifests").
-constexpr std::size_t most_manifest_bytes = std::size_t{4} << 20;
 constexpr std::size_t most_blobs = 4096, block_bytes = std::size_t{64} << 10;
 constexpr std::chrono::minutes listing_time{1};
 
@@ -124,6 +123,15 @@ expected<void, image_problem> check_archive(const public_file& file, const char*
   return {};
 }
 
+/// Empty if it has none of that name, with or without `./` before it.
+std::string member_of(const public_file& archive, const std::string& name) {
+  auto text = run_checked(
+      {.argv = {"tar", "--extract", "--to-stdout", "--occurrence", "--no-anchored", "--file=/dev/fd/3", "--", name},
+       .timeout = listing_time,
+       .inherited = archive.content.get()});
+  return text ? std::move(*text) : std::string{};
+}
+
 expected<read_image, image_problem> read_single_file(const image_reference& image, const file_rules& rules,
                                                      const image_reading& how) {
   const auto file = open_public(image.location, rules);
@@ -139,6 +147,10 @@ expected<read_image, image_problem> read_single_file(const image_reference& imag
   const auto digest = read_file(*file, image.digest, how);
   if (!digest)
     return unexpected{digest.error()};
+  const bool is_read = image.digest.empty() || file->bytes <= how.most_checked_bytes.value_or(file->bytes);
+  if (image.what != image_reference::kind::file && is_read && how.copy.empty())
+    if (const auto fits = check_architecture(image, std::bind_front(member_of, std::cref(*file))); !fits)
+      return problem_with(file->path, fits.error());
   return read_image{*digest};
 }
 
@@ -170,6 +182,8 @@ public:
       else if (!named.error().is_missing || blob.digest == top->digest || !names_blobs(blob))
         return unexpected{image_problem{named.error().message}};
     }
+    if (const auto fits = check_architecture(image_, std::bind_front(&layout_reader::text_of, this)); !fits)
+      return problem_with(image_.location, fits.error());
     if (!how_.copy.empty() && !write_index(*top))
       return problem_with(how_.copy, "it can't be written; is the disk full?");
     return read_image{top->digest, top->media_type == oci_manifest};
@@ -197,6 +211,13 @@ private:
     if (!named)
       return problem_with(file->path, "it is damaged: neither an OCI index nor a manifest");
     return std::move(*named);
+  }
+
+  /// Empty if it can't be read.
+  [[nodiscard]] std::string text_of(const std::string& name) const {
+    std::string text;
+    const auto file = open_public(fs::path{image_.location} / name, rules_);
+    return file && read_file(*file, "", {}, &text) ? text : std::string{};
   }
 
   /// A digest counts before a tag, which may have moved on to a newer image.

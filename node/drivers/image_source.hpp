@@ -27,6 +27,8 @@ struct image_reading {
   std::stop_token stop{};
 };
 inline constexpr auto copied_image_tag = "image";
+/// What registries take as a manifest (OCI distribution specification, "Pushing Manifests").
+inline constexpr std::size_t most_manifest_bytes = std::size_t{4} << 20;
 
 struct read_image {
   /// `sha256:HEX`
@@ -35,7 +37,9 @@ struct read_image {
   bool is_plain_layout = false;
 };
 
-/// REQUIRES: `image` is not in a registry. @error it is missing, private, damaged or not what its digest says.
+/// REQUIRES: `image` is not in a registry. @error it is missing, private, damaged, not what its digest says, or for
+/// another architecture. That of an archive is not checked if it is copied, or too large to be compared with its
+/// digest.
 [[nodiscard]] expected<read_image, image_problem>
 read_local_image(const image_reference& image, const file_rules& rules, const image_reading& how = {});
 

@@ -2,6 +2,7 @@
 
 #include "base/hash.hpp"
 #include "base/net.hpp"
+#include "node/drivers/image_architecture.hpp"
 #include "node/drivers/image_source.hpp"
 #include "node/process.hpp"
 
@@ -33,6 +34,11 @@ std::string source_of(const image_reference& image) {
   return std::string{transport_of(image.what)} + "/glocal/source" + (tag.empty() ? "" : ":" + tag);
 }
 
+/// Arguments: skopeo with its own. skopeo 1.9 misreads a `docker save` that is compressed with gzip, and no other.
+constexpr auto gunzip_source = R"sh(cd /glocal
+[ "$(od -An -N2 -tx1 source)" != ' 1f 8b' ] || { gzip -dc source >plain && mv plain source; } || exit
+exec "$@")sh";
+
 /// Turns `work/source`, or the image in its registry, into the layout `work/layout`. skopeo gets no capability, and
 /// none of the node's credentials.
 expected<void, std::string> convert(const image_reference& image, const fs::path& work, const file_rules& rules,
@@ -52,8 +58,11 @@ expected<void, std::string> convert(const image_reference& image, const fs::path
     argv.emplace_back("--unshare-net");
   else if (const auto resolver = fs::canonical("/etc/resolv.conf", unknown); resolver.string().starts_with("/run/"))
     argv.insert(argv.end(), {"--ro-bind", resolver, resolver});
-  argv.insert(argv.end(), {"--", "skopeo", "--tmpdir", "/glocal", "copy", "--quiet", "--remove-signatures", "--format",
-                           "oci", "--dest-compress-level=1"});
+  argv.emplace_back("--");
+  if (image.what == image_reference::kind::docker_archive)
+    argv.insert(argv.end(), {"sh", "-c", gunzip_source, "glocal"});
+  argv.insert(argv.end(), {"skopeo", "--tmpdir", "/glocal", "copy", "--quiet", "--remove-signatures", "--format", "oci",
+                           "--dest-compress-level=1"});
   // Such a registry seldom has a certificate, and the digest proves the content.
   if (image.what == image_reference::kind::registry && is_on_loopback(image))
     argv.emplace_back("--src-tls-verify=false");
@@ -65,6 +74,17 @@ expected<void, std::string> convert(const image_reference& image, const fs::path
   if (const auto done = run_checked(how); !done)
     return unexpected{to_string(image) + ": " + done.error().message};
   return {};
+}
+
+/// Nobody has looked into an image from a registry before. REQUIRES: the layout has no links.
+expected<void, std::string> check_converted(const fs::path& layout) {
+  image_reference only;
+  only.what = image_reference::kind::layout;
+  return check_architecture(only, [&](const std::string& name) {
+    std::string text(most_manifest_bytes, '\0');
+    text.resize(static_cast<std::size_t>(std::ifstream{layout / name}.read(text.data(), std::ssize(text)).gcount()));
+    return text;
+  });
 }
 
 /// Whatever the node's umask is. A link would lead out of the copy.
@@ -101,6 +121,9 @@ expected<fs::path, std::string> image_store::make_copy(const image_reference& im
   }
   if (!make_public(out))
     return unexpected{"cannot make the copy of " + to_string(image) + " readable"};
+  if (!is_usable)
+    if (const auto fits = check_converted(out); !fits)
+      return unexpected{to_string(image) + ": " + fits.error()};
   return out;
 }
 

@@ -77,6 +77,44 @@ TEST_CASE_METHOD(made_images, "no private file is read as an image, whichever wa
   CHECK_THAT(problem_of(named("", "pipe")), Catch::Contains("not a regular file"));
 }
 
+TEST_CASE_METHOD(made_images, "an image for another architecture is refused in every form") {
+  shell("umoci config --image layout:v1 --tag arm --architecture arm64; tar -C layout -czf both.tgz .;"
+        "for tag in v1 arm; do skopeo copy -q oci:layout:$tag docker-archive:$tag.tar:fw:$tag; done; chmod -R a+rX .");
+  for (const auto& image : {named("oci:", "layout:v1"), named("oci-archive:", "both.tgz:v1"),
+                            named("docker-archive:", "v1.tar"), named("docker-archive:", "v1.tar:fw:v1")})
+    CHECK(problem_of(pinned(image)) == "none");
+  auto archive = named("docker-archive:", "arm.tar");
+  archive.digest = pinned(named("", "arm.tar")).digest;
+  for (const auto& image : {named("oci:", "layout:arm"), named("oci-archive:", "both.tgz:arm"),
+                            named("docker-archive:", "arm.tar:fw:arm"), archive})
+    CHECK_THAT(problem_of(image), Catch::EndsWith("it is built for arm64; edges need an image for amd64"));
+
+  // As an image from a registry, which only the edge sees.
+  const auto copies = image_store{directory + "/store", rules}.fetch("a", {archive}, std::chrono::minutes{1}, {});
+  REQUIRE_FALSE(copies);
+  CHECK_THAT(copies.error(), Catch::Contains("it is built for arm64"));
+}
+
+TEST_CASE_METHOD(made_images, "a list of platforms passes if one of them fits") {
+  const std::string second = GENERATE("amd64", "riscv64");
+  shell("umoci config --image layout:v1 --tag second --architecture " + second + R"sh(
+    umoci config --image layout:v1 --architecture arm64
+    sum=$(sha256sum layout/index.json | cut -c-64); mv layout/index.json layout/blobs/sha256/$sum
+    printf '{"manifests":[{"mediaType":"application/vnd.oci.image.index.v1+json","digest":"sha256:%s"}]}' $sum \
+      >layout/index.json; chmod -R a+rX .)sh");
+  CHECK_THAT(problem_of(named("oci:", "layout")), Catch::Contains(second == "amd64" ? "none" : "for arm64, riscv64;"));
+}
+
+TEST_CASE_METHOD(made_images, "what docker save writes may be compressed with gzip") {
+  shell("skopeo copy -q oci:layout:v1 docker-archive:saved.tar; gzip saved.tar; chmod a+r saved.tar.gz");
+  image_store store{directory + "/store", rules};
+  const auto copies = store.fetch("a", {pinned(named("docker-archive:", "saved.tar.gz"))}, std::chrono::minutes{1}, {});
+  if (!copies)
+    FAIL(copies.error());
+  CHECK(shell("umoci unpack --rootless --image " + copies->at(0).string() + ":image bundle; cat bundle/rootfs/file") ==
+        "first");
+}
+
 TEST_CASE_METHOD(made_images, "a copy outlives its source, and goes with the last instance that uses it") {
   image_store store{directory + "/store", rules};
   const std::vector images{pinned(named("oci:", "layout:v1")), pinned(named("", "file"))};

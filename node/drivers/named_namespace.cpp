@@ -23,16 +23,17 @@ constexpr const char* namespace_directory = "/run/netns";
 /// Above what useradd(8) and systemd give to containers, and below 2^31.
 constexpr std::uint32_t first_function_id = 0x7000'0000, ids_of_a_function = 0x1'0000;
 
-/// Arguments: the namespace's file, the first of its ids, the caller's user and group. Prints the id that its root got.
-/// Ids can only be mapped through a process in the namespace, hence the sleep.
+/// Arguments: the namespace's file, the first of its ids, the caller's user and group, a further line for the map of
+/// groups. Prints the id that its root got. Ids can only be mapped through a process in the namespace, hence the sleep.
 constexpr const char* create_script = R"(
-file=$1 first=$2 user=$3 group=$4
+file=$1 first=$2 user=$3 group=$4 further=$5
 unshare --user --net sh -c 'echo $$; exec sleep 60 >/dev/null 2>&1' | {
   read -r pid || exit
   trap 'kill $pid' EXIT
   mount --no-mtab --no-canonicalize --bind "/proc/$pid/ns/net" "$file" || exit
-  map() { { echo "0 $1 $3" >/proc/$pid/uid_map; } 2>/dev/null && echo "0 $2 $3" >/proc/$pid/gid_map && echo "$1"; }
-  map "$first" "$first" 65536 || map 65534 65534 1 || map "$user" "$group" 1 || { echo 'cannot map user ids' >&2; exit 1; }
+  map() { { echo "0 $1 $3" >/proc/$pid/uid_map; } 2>/dev/null && echo "0 $2 $3$4" >/proc/$pid/gid_map && echo "$1"; }
+  map "$first" "$first" 65536 "$further" || map 65534 65534 1 || map "$user" "$group" 1 ||
+    { echo 'cannot map user ids' >&2; exit 1; }
 })";
 
 /// The failure of a system call, with the reason that errno has now.
@@ -46,6 +47,14 @@ std::optional<namespace_identity> identify_file(const std::string& path) {
   if (::stat(path.c_str(), &what) != 0)
     return std::nullopt;
   return namespace_identity{what.st_dev, what.st_ino};
+}
+
+/// Root's group would open much else besides.
+std::string group_map_for(const std::string& device) {
+  struct stat what {};
+  if (::stat(device.c_str(), &what) != 0 || what.st_gid == 0)
+    return {};
+  return "\n" + std::to_string(device_group) + " " + std::to_string(what.st_gid) + " 1";
 }
 
 /// Runs `work` on a thread that ends with it, so that `work` may leave the thread in another network namespace.
@@ -84,17 +93,18 @@ std::optional<namespace_identity> identify_namespace(const std::string& name) {
   return identify_file(namespace_path(name));
 }
 
-expected<namespace_root, std::string> create_namespace(const std::string& name, std::uint32_t number) {
+expected<namespace_root, std::string> create_namespace(const std::string& name, std::uint32_t number,
+                                                       const std::string& device) {
   if (const int code = share_namespace_directory(); code != 0)
     return namespace_error("mount /run/netns for", name, code);
   const auto path = namespace_path(name);
   if (!descriptor{::open(path.c_str(), O_RDONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0)})
     return namespace_error("create", name);
   const auto user = std::to_string(::geteuid());
-  const auto root = run_checked(
-      {.argv = {"sh", "-c", create_script, "glocal", path,
-                std::to_string(first_function_id + number * ids_of_a_function), user, std::to_string(::getegid())},
-       .label = "cannot create network namespace " + name + " and its user namespace"});
+  const auto root = run_checked({.argv = {"sh", "-c", create_script, "glocal", path,
+                                          std::to_string(first_function_id + number * ids_of_a_function), user,
+                                          std::to_string(::getegid()), group_map_for(device)},
+                                 .label = "cannot create network namespace " + name + " and its user namespace"});
   if (!root) {
     (void)delete_namespace(name);
     return unexpected{root.error().message};

@@ -30,10 +30,15 @@ struct namespace_identity {
 /// Who the root of a namespace is to the machine's files.
 enum class namespace_root { other_user, caller };
 
+/// The first id after a namespace's own.
+inline constexpr std::uint32_t device_group = 0x1'0000;
+
 /// Fails if the name is taken. On failure nothing is left. @error text for the operator, as of editing and deleting.
 /// @param number picks 65,536 user and group ids that nobody else has. If the caller cannot give those, the namespace's
-/// root is `nobody`, or else the caller itself.
-[[nodiscard]] expected<namespace_root, std::string> create_namespace(const std::string& name, std::uint32_t number = 0);
+/// root is `nobody`, or else the caller itself. @param device may be opened there by a process that joins
+/// `device_group`, if the namespace got its ids and the file's group is not root's.
+[[nodiscard]] expected<namespace_root, std::string> create_namespace(const std::string& name, std::uint32_t number = 0,
+                                                                     const std::string& device = {});
 /// The user namespace that it belongs to, for setns(2); closed if there is none of that name.
 [[nodiscard]] descriptor open_user_namespace(const std::string& name);
 /// Calls `edit` with an editor of the namespace, on another thread, and waits for it.

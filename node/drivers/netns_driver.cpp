@@ -458,7 +458,7 @@ expected<started_instance, driver_error> netns_driver::start(const instance_spec
   const auto release = [](auto* turns) { turns->release(); };
   std::unique_ptr<decltype(building_turns_), decltype(release)> turn{&building_turns_, release};
   auto machine_turn = take_shared_turn(turn_file_, machine_turns);
-  const auto root = create_namespace(name, spec.index);
+  const auto root = create_namespace(name, spec.index, spec.mounts_kvm ? "/dev/kvm" : "");
   if (!root)
     return undo(driver_error::kind::host, root.error());
   mine.identity = identify_namespace(name);

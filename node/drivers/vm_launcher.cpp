@@ -4,6 +4,7 @@
 //   in  ── tc mirred ── tap-in  ── the guest's first card
 //   out ── tc mirred ── tap-out ── its second
 #include "node/drivers/image_driver.hpp"
+#include "node/drivers/named_namespace.hpp"
 
 #include <algorithm>
 
@@ -26,13 +27,20 @@ for arm in in out; do
   done
 done)";
 
+/// Sets `kvm_user` to the words before a program that is to open /dev/kvm.
+std::string join_kvm_group() {
+  return "group=" + std::to_string(device_group) + R"sh(
+[ "$(stat -c %g /dev/kvm 2>/dev/null)" = $group ] && kvm_user="setpriv --groups $group" || kvm_user=
+)sh";
+}
+
 /// /dev/kvm may open and yet run no guest, as under some hypervisors. So a guest has to show it: one whose boot sector
 /// is `mov al, 16; out 0xf4, al`, at which QEMU exits with 33. That takes 0.1 s where KVM works.
 constexpr auto choose_accelerator = R"(
 echo tcg >/run/accelerator
-{ true <>/dev/kvm; } 2>/dev/null || { echo "this user can't open /dev/kvm; the CPU is emulated"; exit; }
+$kvm_user sh -c 'true <>/dev/kvm' 2>/dev/null || { echo "this user can't open /dev/kvm; the CPU is emulated"; exit; }
 printf '\260\020\346\364' >/run/probe; truncate -s 510 /run/probe; printf '\125\252' >>/run/probe; truncate -s 1M /run/probe
-timeout -s KILL 2 qemu-system-x86_64 -M q35 -accel kvm -cpu max -m 16 -nodefaults -display none \
+$kvm_user timeout -s KILL 2 qemu-system-x86_64 -M q35 -accel kvm -cpu max -m 16 -nodefaults -display none \
   -device isa-debug-exit,iobase=0xf4 -drive file=/run/probe,format=raw,if=virtio
 if [ $? = 33 ]; then echo kvm | tee /run/accelerator; else echo "KVM runs no guest here; the CPU is emulated"; fi)";
 
@@ -46,11 +54,11 @@ expected<void, std::string> make_machine(const sandbox_step& run, const model::v
     command_line += ' ' + each;
   }
   struct step {
-    const char *label, *line;
-    std::string input;
+    const char* label;
+    std::string line, input;
   };
   for (const auto& [label, line, input] :
-       {step{"creating the tap devices", make_taps, ""}, step{"trying KVM", choose_accelerator, ""},
+       {step{"creating the tap devices", make_taps, ""}, step{"trying KVM", join_kvm_group() + choose_accelerator, ""},
         step{"writing the variables", "cat >/run/variables", environment},
         step{"writing the kernel's arguments", "cat >/run/arguments", command_line + ' ' + of.kernel_arguments}})
     if (const auto done = run(label, line, input, false); !done)
@@ -61,10 +69,10 @@ expected<void, std::string> make_machine(const sandbox_step& run, const model::v
 /// It holds no text of the class's. A guest that reboots or panics ends QEMU, and is made anew as any dead instance.
 std::string qemu_command(const model::vnf_class& of, std::uint32_t guest_mib) {
   const auto cpus = std::max(1U, (of.resources.cpu_millis + millis_of_a_cpu - 1) / millis_of_a_cpu);
-  std::string out = R"sh(read -r accelerator </run/accelerator
-[ $accelerator = kvm ] && cpu=host || { accelerator=tcg,tb-size=64; cpu=qemu64; }
-exec qemu-system-x86_64 -name "$GLOCAL_INSTANCE" -M q35 -accel $accelerator -cpu $cpu -nodefaults -no-user-config \
-  -display none -serial stdio -no-reboot -sandbox on,obsolete=deny,elevateprivileges=deny,spawn=deny \
+  std::string out = join_kvm_group() + R"sh(read -r accelerator </run/accelerator
+[ $accelerator = kvm ] && cpu=host || { accelerator=tcg,tb-size=64; cpu=qemu64; kvm_user=; }
+exec $kvm_user qemu-system-x86_64 -name "$GLOCAL_INSTANCE" -M q35 -accel $accelerator -cpu $cpu -nodefaults \
+  -no-user-config -display none -serial stdio -no-reboot -sandbox on,obsolete=deny,elevateprivileges=deny,spawn=deny \
   -fw_cfg name=opt/glocal/env,file=/run/variables -device virtio-rng-pci \
   -netdev tap,id=in,ifname=tap-in,script=no,downscript=no -netdev tap,id=out,ifname=tap-out,script=no,downscript=no \
   -device "virtio-net-pci,netdev=in,romfile=,mac=$GLOCAL_IN_MAC,host_mtu=$GLOCAL_MTU" \
