@@ -290,7 +290,8 @@ std::vector<step> steps_of(const options& wanted) {
   if (wanted.roles.empty() && wanted.overlay != "off")
     out.push_back(step::pass);
   for (const auto& role : wanted.roles)
-    for (const auto each : {step::ingress, step::to_function, step::from_function, step::egress, step::pass})
+    for (const auto each : {step::ingress, step::to_function, step::from_function, step::to_nat, step::from_nat,
+                            step::egress, step::pass})
       if (role == "all" || role == role_of(each))
         out.push_back(each);
   return out;
@@ -382,9 +383,10 @@ int main(int argc, char** argv) {
                "  bench_switch --json > switch.json"};
   app.add_option("--role", wanted.roles,
                  "of the edge, with 200,000 flows: ingress (host into NSH), transit (overlay to function, and back), "
-                 "egress (overlay to host), pass (no service, into the overlay) or all; several: ingress,egress")
+                 "nat (the same at a function that rewrites), egress (overlay to host), pass (no service, into the "
+                 "overlay) or all; several: ingress,egress")
       ->delimiter(',')
-      ->check(CLI::IsMember({"ingress", "transit", "egress", "pass", "all"}));
+      ->check(CLI::IsMember({"ingress", "transit", "nat", "egress", "pass", "all"}));
   app.add_option("--family", wanted.families, "of the hosts' packets: 4, 6 or 4,6")
       ->delimiter(',')
       ->capture_default_str()

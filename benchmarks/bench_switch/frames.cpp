@@ -1,6 +1,7 @@
 #include "benchmarks/bench_switch/frames.hpp"
 
 #include "dataplane/overlay/encapsulation.hpp"
+#include "dataplane/southbound/tag_mac.hpp"
 #include "dataplane/wire/testing/packet_builder.hpp"
 #include "dataplane/wire/vlan_tag.hpp"
 
@@ -70,7 +71,9 @@ expected<five_tuple, std::string> flow_of(const case_of& what, std::size_t frame
   parsed_packet outer;
   if (parse(sent.data, outer))
     return fault("it is malformed");
-  if (std::memcmp(sent.data.data(), &host_mac, 6) != 0 || std::memcmp(sent.data.data() + 6, &edge_mac, 6) != 0)
+  const auto next_hop =
+      what.leg == step::to_nat ? mac_of_tag(arm_end::function, path_at(path_index_of(outer.tuple)).tag) : host_mac;
+  if (destination_mac(sent.data.data()) != next_hop || source_mac(sent.data.data()) != edge_mac)
     return fault("its MAC addresses are wrong");
   overlay_header header;
   if (what.goes_to_overlay() && (!is_overlay(outer) || decapsulate(buffer.view, outer, header)))
@@ -107,6 +110,8 @@ std::vector<bytes> frames_of(const case_of& what, const std::vector<five_tuple>&
   out.reserve(flows.size());
   for (const auto& flow : flows) {
     auto frame = host_frame(flow, frame_bytes);
+    if (what.leg == step::from_nat)
+      set_ethernet_addresses(frame.data(), mac_of_tag(arm_end::edge, path_at(path_index_of(flow)).tag), host_mac);
     if (what.comes_from_overlay()) {
       const auto path = path_at(path_index_of(flow));
       const auto index = service_index_of(what.leg);

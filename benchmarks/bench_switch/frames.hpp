@@ -15,7 +15,7 @@ namespace glocal::bench {
 enum class tunnel_format : std::uint8_t { glocal, vxlan_gpe };
 inline constexpr std::uint16_t vxlan_gpe_port = 4790;
 
-/// One UDP frame for each flow, addressed to `dataplane::testing::edge_mac`.
+/// One UDP frame for each flow, addressed to `dataplane::testing::edge_mac`, or by a NAT to its path's tag.
 /// @param frame_bytes of the host's frame with its checksum, without tag and tunnel. IPv6 needs at least 66.
 [[nodiscard]] std::vector<bytes> frames_of(const case_of& what, const std::vector<five_tuple>& flows,
                                            std::size_t frame_bytes, tunnel_format format = tunnel_format::glocal);

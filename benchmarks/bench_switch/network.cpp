@@ -22,13 +22,15 @@ port_id attachment_of(const case_of& what, const ip_address& host) noexcept {
 } // namespace
 
 std::string_view role_of(step what) noexcept {
-  constexpr std::array<std::string_view, 6> names{"pass", "pass", "ingress", "transit", "transit", "egress"};
+  constexpr std::array<std::string_view, 8> names{"pass",    "pass",   "ingress", "transit",
+                                                  "transit", "egress", "nat",     "nat"};
   return names[static_cast<std::size_t>(what)];
 }
 
 std::string_view way_of(step what) noexcept {
-  constexpr std::array<std::string_view, 6> names{"host>host",        "host>overlay",     "host>overlay",
-                                                  "overlay>function", "function>overlay", "overlay>host"};
+  constexpr std::array<std::string_view, 8> names{"host>host",        "host>overlay",     "host>overlay",
+                                                  "overlay>function", "function>overlay", "overlay>host",
+                                                  "overlay>function", "function>overlay"};
   return names[static_cast<std::size_t>(what)];
 }
 
@@ -67,13 +69,13 @@ ip_prefix hosts_of(const case_of& what, std::size_t index) noexcept {
 port_id port_in(const case_of& what, const five_tuple& flow) noexcept {
   if (what.comes_from_overlay())
     return far_port;
-  return what.leg == step::from_function ? out_arm : attachment_of(what, flow.source);
+  return what.leaves_function() ? out_arm : attachment_of(what, flow.source);
 }
 
 port_id port_out(const case_of& what, const five_tuple& flow) noexcept {
   if (!what.comes_from_overlay())
     return far_port;
-  return what.leg == step::to_function ? in_arm : attachment_of(what, flow.destination);
+  return what.enters_function() ? in_arm : attachment_of(what, flow.destination);
 }
 
 chain_path path_at(std::size_t index) noexcept {
@@ -81,7 +83,8 @@ chain_path path_at(std::size_t index) noexcept {
   const auto number = static_cast<std::uint32_t>(index);
   return {.spi = 100 + 2 * number,
           .previous = ip_address::v4(previous_edges + number / neighbour_edges % neighbour_edges),
-          .next = ip_address::v4(next_edges + number % neighbour_edges)};
+          .next = ip_address::v4(next_edges + number % neighbour_edges),
+          .tag = static_cast<std::uint16_t>(number + 1)};
 }
 
 ip_address next_edge_of(const case_of& what, const five_tuple& flow) noexcept {
@@ -89,7 +92,9 @@ ip_address next_edge_of(const case_of& what, const five_tuple& flow) noexcept {
 }
 
 std::uint8_t service_index_of(step what) noexcept {
-  const int functions_behind = what == step::ingress ? 0 : what == step::from_function ? 2 : 1;
+  const int functions_behind = what == step::ingress                                   ? 0
+                               : what == step::from_function || what == step::from_nat ? 2
+                                                                                       : 1;
   return static_cast<std::uint8_t>(dataplane::initial_service_index - functions_behind);
 }
 

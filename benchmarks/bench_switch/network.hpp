@@ -24,7 +24,10 @@ enum class step : std::uint8_t {
   ingress,
   to_function,
   from_function,
-  egress
+  egress,
+  /// As to_function and from_function, where that is a NAT: the MAC addresses at its arms are the paths' tags.
+  to_nat,
+  from_nat
 };
 
 /// What `--role` calls it, and where its packets come from and go.
@@ -46,7 +49,10 @@ struct case_of {
   ip_family family = ip_family::v4;
 
   [[nodiscard]] bool is_chained() const noexcept { return leg != step::local && leg != step::pass; }
-  [[nodiscard]] bool comes_from_overlay() const noexcept { return leg == step::to_function || leg == step::egress; }
+  [[nodiscard]] bool enters_function() const noexcept { return leg == step::to_function || leg == step::to_nat; }
+  [[nodiscard]] bool leaves_function() const noexcept { return leg == step::from_function || leg == step::from_nat; }
+  [[nodiscard]] bool is_at_nat() const noexcept { return leg == step::to_nat || leg == step::from_nat; }
+  [[nodiscard]] bool comes_from_overlay() const noexcept { return enters_function() || leg == step::egress; }
   [[nodiscard]] bool goes_to_overlay() const noexcept { return !comes_from_overlay() && leg != step::local; }
 };
 
@@ -78,6 +84,8 @@ struct chain_path {
   std::uint32_t spi = 0;
   /// The edges before and behind the one under test.
   ip_address previous, next;
+  /// At a NAT.
+  std::uint16_t tag = 0;
 };
 /// REQUIRES: index < path_count.
 [[nodiscard]] chain_path path_at(std::size_t index) noexcept;

@@ -1,6 +1,7 @@
 #include "benchmarks/bench_switch/openflow.hpp"
 
 #include "dataplane/overlay/encapsulation.hpp"
+#include "dataplane/southbound/tag_mac.hpp"
 #include "dataplane/wire/testing/packet_builder.hpp"
 
 #include <fstream>
@@ -49,6 +50,12 @@ public:
          << "->reg0,goto_table:1\n";
   }
 
+  /// A NAT's packets tell their path, so they need no rule for each flow.
+  void match_tag(std::size_t index) {
+    out_ << "dl_dst=" << to_string(mac_of_tag(dataplane::arm_end::edge, path_at(index).tag))
+         << ",actions=set_field:" << index << "->reg0,goto_table:1\n";
+  }
+
   void push_nsh(std::size_t index) {
     const auto path = path_at(index);
     out_ << "table=1,reg0=" << index << ",actions=decap(),encap(nsh(md_type=1)),set_field:"
@@ -62,17 +69,24 @@ public:
     const auto path = path_at(index);
     out_ << "in_port=3,tun_src=" << to_string(path.previous) << ",packet_type=(1,0x894f),nsh_spi=" << path.spi
          << ",nsh_si=" << unsigned{service_index_of(what_.leg)} << ",nsh_c1=" << secret_c1 << ",nsh_c2=" << secret_c2
-         << ",actions=decap(),goto_table:2\n";
+         << ",actions=decap()," << (what_.is_at_nat() ? "set_field:" + std::to_string(index) + "->reg0," : "")
+         << "goto_table:2\n";
   }
 
   void deliver(dataplane::port_id port, const std::optional<ip_prefix>& hosts) {
-    out_ << "table=2,packet_type=(1," << (is_v4() ? "0x800" : "0x86dd") << ')'
-         << (hosts ? destination_ + to_string(*hosts) : "")
-         << ",actions=encap(ethernet),set_field:" << to_string(dataplane::testing::edge_mac)
-         << "->eth_src,set_field:" << to_string(dataplane::testing::host_mac) << "->eth_dst," << output(port) << '\n';
+    deliver(hosts ? destination_ + to_string(*hosts) : "", port, dataplane::testing::host_mac);
+  }
+
+  void deliver_with_tag(std::size_t index) {
+    deliver(",reg0=" + std::to_string(index), in_arm, mac_of_tag(dataplane::arm_end::function, path_at(index).tag));
   }
 
 private:
+  void deliver(const std::string& match, dataplane::port_id port, const mac_address& next_hop) {
+    out_ << "table=2,packet_type=(1," << (is_v4() ? "0x800" : "0x86dd") << ')' << match
+         << ",actions=encap(ethernet),set_field:" << to_string(dataplane::testing::edge_mac)
+         << "->eth_src,set_field:" << to_string(next_hop) << "->eth_dst," << output(port) << '\n';
+  }
   [[nodiscard]] bool is_v4() const { return what_.family == ip_family::v4; }
   [[nodiscard]] std::string output(dataplane::port_id port) const {
     const auto vlan = vlan_of(what_, port);
@@ -93,7 +107,7 @@ bool write_openflow(const std::string& path, const case_of& what, const workload
   if (!what.is_chained())
     for (const auto& rule : load.rules)
       write.match_rule(rule);
-  else if (what.goes_to_overlay())
+  else if (what.goes_to_overlay() && !what.is_at_nat())
     for (const auto& flow : load.flows)
       write.match_flow(flow);
   for (std::size_t index = 0; index < path_count; ++index)
@@ -101,6 +115,11 @@ bool write_openflow(const std::string& path, const case_of& what, const workload
       write.push_nsh(index);
     else if (what.comes_from_overlay())
       write.pop_nsh(index);
+  for (std::size_t index = 0; index < path_count; ++index)
+    if (what.leg == step::from_nat)
+      write.match_tag(index);
+    else if (what.leg == step::to_nat)
+      write.deliver_with_tag(index);
   if (what.leg == step::to_function)
     write.deliver(in_arm, std::nullopt);
   if (what.leg == step::egress)

@@ -69,6 +69,7 @@ void subject::add_ports(std::uint16_t out) {
     port.kind = kind;
     port.addresses = {{in_family(link + 1, what_.family), static_cast<std::uint8_t>(is_v4 ? 24 : 56)}};
     (port.is_arm() ? (is_v4 ? port.peer_v4 : port.peer_v6) : (is_v4 ? port.via_v4 : port.via_v6)) = neighbour;
+    port.rewrites = port.tags_in_macs = port.is_arm() && what_.is_at_nat();
     add(port, out, neighbour);
   };
   if (what_.leg == step::local) {
@@ -107,7 +108,7 @@ void subject::add_routes() {
   const auto network = [&](std::uint32_t first) {
     return in_family(ip_prefix::make(ip_address::v4(first), 9), what_.family);
   };
-  const bool is_transit = role_of(what_.leg) == "transit";
+  const bool is_transit = what_.enters_function() || what_.leaves_function();
   std::vector<eid_route> routes, edges;
   if (what_.leg == step::local)
     routes.push_back({0, network(destination_network), far_port, {}});
@@ -133,8 +134,12 @@ void subject::add_paths() {
     path_program program{path.spi, {}};
     if (what_.leg != step::ingress)
       program.hops.push_back({.rloc = path.previous});
-    if (role_of(what_.leg) == "transit")
-      program.hops.push_back({.local = true, .in_arm = in_arm, .out_arm = out_arm, .rloc = {}});
+    if (what_.enters_function() || what_.leaves_function())
+      program.hops.push_back({.local = true,
+                              .in_arm = in_arm,
+                              .out_arm = out_arm,
+                              .rloc = {},
+                              .vlan = what_.is_at_nat() ? path.tag : std::uint16_t{0}});
     if (what_.leg != step::egress)
       program.hops.push_back({.rloc = path.next});
     order(set_path{std::move(program), static_cast<std::uint16_t>(i + 1)});
@@ -158,6 +163,10 @@ std::size_t subject::forward(std::uint16_t in, std::uint16_t most, tx_sink& out)
   if (trunk_.is_trunk(0))
     frames = frames.first(trunk_.sort(0, frames, out, channel_.mutable_counters()));
   edge_.process_burst(frames, now, out, what_.is_overloaded);
+  if (what_.leg == step::from_nat && !channel_.empty()) { // news of translations, which an agent would take
+    std::array<event, burst> news;
+    (void)channel_.poll(news);
+  }
   if (now >= edge_.deadline())
     edge_.expire(now, out);
   return count;

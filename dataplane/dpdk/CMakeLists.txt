@@ -18,4 +18,4 @@ glocal_test(dpdk_netns_test
 glocal_test(offload_netns_test
   SOURCES offload_netns_test.cpp
   LINKS glocal_dpdk glocal_switch_testing
-  LABEL netns GROUPS whole_frames)
+  LABEL netns)

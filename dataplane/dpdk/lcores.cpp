@@ -110,8 +110,8 @@ public:
     auto& opened = *on->opened;
     if (!on->account)
       on->account = open_account(opened);
-    if (offload_ != nullptr && opened.socket() != nullptr && config.outer_vlan == 0) // it knows one tag
-      offload_->add_port(id, config.name, opened.socket()->ifindex(), vlan);
+    if (offload_ != nullptr && opened.socket() != nullptr)
+      offload_->add_port(id, config.name, opened.socket()->ifindex(), vlan, config.outer_vlan);
     if (on->account && on->account->lost > 0)
       spdlog::warn("{} packets came by {} while the edge was down", on->account->lost, on->words);
     for (std::size_t i = 0; i < loops_.size(); ++i) {
@@ -165,14 +165,15 @@ public:
   }
 
 private:
-  /// What the offload has forwarded is neither dealt with by an lcore nor lost.
+  /// What the offload has forwarded is neither dealt with by an lcore nor lost. It counts the rest behind GRO, as the
+  /// socket does; the device counts segments.
   std::optional<rx_ledger::account> open_account(const port& of) {
     auto count = of.socket() != nullptr ? of.socket()->count_at_start() : std::nullopt;
     if (!count)
       return std::nullopt;
     if (offload_ != nullptr) {
       count->interface ^= offload_->identity() << 1;
-      count->received -= std::min(count->received, offload_->forwarded_from(of.socket()->ifindex()));
+      count->received = offload_->frames_left_at(of.socket()->ifindex());
     }
     return ledger_.open(of.id(), count->interface, count->received);
   }

@@ -2,9 +2,10 @@
 // Something faster than the lcore that takes over the exact-match stage for established flows: the hardware switch of
 // the paper's Figure 4. It is a cache of the lcore's decisions. It gets finished actions, never rules.
 //
-// An entry is for whole TCP and UDP packets without IP options, extension headers, fragments, SYN, FIN or RST, with a
-// right header checksum, a TTL above 1 and no other outer ECN field than the inner one, that fit the action's MTU. An
-// offload hands all others to the lcore, as far as it can match them (docs/openflow.md). Losing it costs only speed.
+// An entry is for whole TCP and UDP packets without IP options, extension headers or fragments, with a right header
+// checksum, a TTL above 1 and no other outer ECN field than the inner one, that fit the action's MTU. TCP has to have
+// ACK and none of SYN, FIN and RST. An offload hands all others to the lcore, as far as it can match them
+// (docs/openflow.md). Losing it costs only speed.
 //
 // Invariants: when a call that stops or revokes returns, no later packet follows those entries; a switch at the other
 // end of a session takes a round trip more. No entry outlives the last renew().
@@ -21,9 +22,18 @@
 
 namespace glocal::dataplane {
 
-/// What stands between the Ethernet header and the inner packet on an IPv4 underlay: IPv4, UDP, LISP-GPE and NSH.
-inline constexpr std::size_t offload_outer_bytes = ipv4_header_bytes + udp_header_bytes + 8 + 24;
-using offload_outer_headers = std::array<std::byte, offload_outer_bytes>;
+/// What stands between the Ethernet header and the inner packet: IP, UDP, LISP-GPE and NSH.
+inline constexpr std::size_t offload_outer_bytes_v4 = ipv4_header_bytes + udp_header_bytes + 8 + 24,
+                             offload_outer_bytes_v6 = offload_outer_bytes_v4 - ipv4_header_bytes + ipv6_header_bytes;
+/// Those of IPv4 are followed by zeros. The UDP checksum of IPv6 is 0.
+using offload_outer_headers = std::array<std::byte, offload_outer_bytes_v6>;
+
+/// 0 if there are none.
+[[nodiscard]] inline std::uint8_t bytes_of(const std::optional<offload_outer_headers>& outer) noexcept {
+  if (!outer)
+    return 0;
+  return std::to_integer<int>(outer->front()) >> 4 == 6 ? offload_outer_bytes_v6 : offload_outer_bytes_v4;
+}
 
 struct offload_match {
   port_id port = no_port;
@@ -34,6 +44,8 @@ struct offload_match {
   std::optional<offload_outer_headers> outer;
   /// Of the inner packet.
   five_tuple tuple;
+  /// A path's tag at an arm, as an 802.1Q tag behind the port's own; it is taken off. 0: there is none.
+  std::uint16_t path_vlan = 0;
 
   bool operator==(const offload_match&) const = default;
 };
@@ -49,6 +61,8 @@ struct offload_action {
   /// Of a step towards a function, a number for its direction and position. The entries of a path that have the same
   /// number, and whose packets come the same way, differ in nothing but the outer UDP source port.
   std::optional<std::uint16_t> hop{};
+  /// As of the match, and put on.
+  std::uint16_t path_vlan = 0;
 
   bool operator==(const offload_action&) const = default;
 };
@@ -68,6 +82,18 @@ struct offload_counts {
   std::uint64_t packets = 0, ip_bytes = 0;
 };
 
+/// What one kind of offload can do, and another can't.
+struct offload_traits {
+  /// To add or stop an entry is a write to memory, and read() is never late. So a connection is worth its entries from
+  /// its SYN on, and a change may stop them one by one.
+  bool is_immediate = false;
+  /// Entries may name the arms of functions that rewrite.
+  bool takes_rewriters = false;
+  /// Outer headers may be IPv6. The edge then sends no UDP checksum there: the segments of a whole frame would all get
+  /// the same one.
+  bool takes_ipv6_underlay = false;
+};
+
 class offload {
 public:
   /// Below capacity().
@@ -75,6 +101,7 @@ public:
 
   virtual ~offload() = default;
 
+  [[nodiscard]] virtual offload_traits traits() const noexcept { return {}; }
   [[nodiscard]] virtual std::size_t capacity() const noexcept = 0;
   /// Whether entries may name this port.
   [[nodiscard]] virtual bool serves(port_id port) const noexcept = 0;

@@ -320,7 +320,8 @@ std::array<table_entry, 2> layout::arrival(std::uint32_t number, std::uint32_t p
 
 bytes layout::probe(std::uint64_t nonce) const {
   constexpr std::uint16_t inner_payload = udp_header_bytes + sizeof nonce,
-                          outer_payload = offload_outer_bytes + inner_payload; // the two IP headers are of one length
+                          outer_payload =
+                              offload_outer_bytes_v4 + inner_payload; // the two IP headers are of one length
   const auto from = ip_address::v4(address_of(probe_peer, true) | 64U << 8), to = ip_address::v4(tunnel_address);
   bytes out(ethernet_header_bytes + ipv4_header_bytes + outer_payload);
   auto* at = out.data();

@@ -11,15 +11,19 @@
 
 enum {
   /// Rises with every change of this file: a process takes over only maps that it can read.
-  tc_layout = 1,
+  tc_layout = 2,
   tc_ways = 4,
   /// Paths share these by their ids; the first is for traffic of no service.
   tc_guards = 4096,
   tc_shim_bytes = 32,
-  tc_outer_bytes = 20 + 8 + tc_shim_bytes,
-  tc_key_words = 12,
-  /// Beside a VLAN's id, so that a tag of VLAN 0 is not the same as none.
-  tc_tagged = 0x1000
+  tc_outer_bytes_v4 = 20 + 8 + tc_shim_bytes,
+  tc_outer_bytes_v6 = 40 + 8 + tc_shim_bytes,
+  tc_key_words = 15,
+  /// Up to the shim's tenant and path. The rest is the same for nearly all packets of a flow.
+  tc_hashed_words = 9,
+  /// A tag is one of these and a VLAN's id, so that a tag of VLAN 0 is not the same as none: 802.1Q, 802.1ad.
+  tc_customer_tag = 0x1000,
+  tc_service_tag = 0x2000
 };
 
 /// What is of the packet is in network order.
@@ -27,25 +31,29 @@ union tc_key {
   __u64 words[tc_key_words];
   struct {
     __u32 ifindex;
-    __u16 vlan;
+    /// The outer one first; 0: there is none.
+    __u16 tags[2];
     __u8 station[6];
-    __u8 ip_version, protocol, is_encapsulated, unused;
-    __u32 ports, more_unused;
+    __u8 ip_version, protocol;
+    __u32 ports;
+    /// 0, tc_outer_bytes_v4 or tc_outer_bytes_v6.
+    __u32 outer_bytes;
     /// Source, then destination; IPv4 takes the first two.
     __u32 addresses[8];
-    __u32 outer_addresses[2];
     __u8 shim[tc_shim_bytes];
+    __u32 outer_addresses[8];
   } of;
 };
 
 struct tc_action {
-  __u32 outer[tc_outer_bytes / 4];
+  __u32 outer[tc_outer_bytes_v6 / 4];
   __u32 ifindex;
   __u8 macs[12];
-  /// 0: no tag.
-  __u16 vlan;
+  /// These two as of the key.
+  __u16 tags[2];
+  __u8 outer_bytes;
+  __u8 decrements_ttl;
   __u16 mtu;
-  __u8 decrements_ttl, encapsulates, unused[6];
 } __attribute__((aligned(8)));
 
 struct tc_entry {
@@ -56,9 +64,9 @@ struct tc_entry {
   __u64 stamp, epoch;
   union tc_key key;
   struct tc_action action;
-  /// The program's to write.
+  /// The program's to write, in a cache line of their own.
   __u64 packets, ip_bytes;
-  __u64 unused[3];
+  __u64 unused[6];
 };
 
 struct tc_lease {
@@ -75,15 +83,15 @@ struct tc_control {
   __u64 seed;
   /// Of this process, and of the one before it.
   struct tc_lease current, inherited;
-  /// The kernel can take a tunnel's marks off a frame, so one that is yet to be segmented can cross whole.
+  /// The kernel can take a tunnel's marks off a frame, so one that is yet to be segmented can leave a tunnel.
   __u64 whole_frames;
   __u64 guards[tc_guards];
 };
 
 /// Of one device on one processor.
 struct tc_device {
-  /// Frames, as the device counts them.
-  __u64 forwarded;
+  /// Frames that were left to the lcore.
+  __u64 left;
   /// What the socket's filter has done with the frame at hand.
   __u32 verdict;
   /// Frames that the filter has seen since the last one that came to tc.
@@ -92,7 +100,7 @@ struct tc_device {
 
 static inline __attribute__((always_inline)) __u64 tc_hash(const union tc_key* key, __u64 seed) {
   __u64 hash = seed;
-  for (int i = 0; i < tc_key_words; ++i) {
+  for (int i = 0; i < tc_hashed_words; ++i) {
     hash = (hash ^ key->words[i]) * 0x9e3779b97f4a7c15ULL;
     hash ^= hash >> 32;
   }

@@ -11,7 +11,8 @@
 namespace glocal::dataplane {
 namespace {
 
-static_assert(sizeof(tc_entry) == 256 && sizeof(tc_key) == sizeof(tc_key::of) && tc_outer_bytes == offload_outer_bytes);
+static_assert(sizeof(tc_entry) == 320 && sizeof(tc_key) == sizeof(tc_key::of));
+static_assert(tc_outer_bytes_v4 == offload_outer_bytes_v4 && tc_outer_bytes_v6 == offload_outer_bytes_v6);
 
 /// No entry has it.
 constexpr __u64 no_epoch = UINT64_MAX;
@@ -58,10 +59,11 @@ tc_offload::tc_offload(std::unique_ptr<tc_program> program, bool whole_frames)
   ++shared(control_.current.epoch);
 }
 
-void tc_offload::add_port(port_id port, const std::string& name, unsigned ifindex, std::uint16_t vlan) {
+void tc_offload::add_port(port_id port, const std::string& name, unsigned ifindex, std::uint16_t vlan,
+                          std::uint16_t outer_vlan) {
   const auto attached = program_->attach(ifindex);
   if (attached) {
-    links_[port] = {ifindex, vlan};
+    links_[port] = {ifindex, vlan, outer_vlan};
     return;
   }
   const auto why = "port " + name + " is not offloaded: tc refuses the program: " + attached.error();
@@ -81,39 +83,49 @@ std::string tc_offload::trouble() const {
   return troubles_.empty() ? std::string{} : troubles_.begin()->second;
 }
 
+std::array<std::uint16_t, 2> tc_offload::link::tags_with(std::uint16_t path_vlan) const noexcept {
+  const auto tag = [](int kind, std::uint16_t id) { return static_cast<std::uint16_t>(id != 0 ? kind | id : 0); };
+  if (outer_vlan != 0)
+    return {tag(tc_service_tag, outer_vlan), tag(tc_customer_tag, vlan)};
+  if (vlan != 0)
+    return {tag(tc_customer_tag, vlan), tag(tc_customer_tag, path_vlan)};
+  return {tag(tc_customer_tag, path_vlan), 0};
+}
+
 tc_key tc_offload::key_of(const offload_match& match) const noexcept {
   tc_key key{};
-  const auto [ifindex, vlan] = links_[match.port].load();
+  const auto by = links_[match.port].load();
   const auto& tuple = match.tuple;
   const std::size_t address_bytes = tuple.source.bits() / 8U;
-  key.of.ifindex = ifindex;
-  key.of.vlan = static_cast<std::uint16_t>(vlan != 0 ? tc_tagged | vlan : 0);
+  key.of.ifindex = by.ifindex;
+  std::ranges::copy(by.tags_with(match.path_vlan), key.of.tags);
   std::ranges::copy(match.station.octets, key.of.station);
   key.of.ip_version = tuple.source.is_v4() ? 4 : 6;
   key.of.protocol = tuple.protocol;
   key.of.ports = __builtin_bswap32(std::uint32_t{tuple.source_port} << 16 | tuple.destination_port);
   std::memcpy(key.of.addresses, tuple.source.octets.data(), address_bytes);
   std::memcpy(key.of.addresses + address_bytes / 4, tuple.destination.octets.data(), address_bytes);
+  key.of.outer_bytes = bytes_of(match.outer);
   if (match.outer) {
-    key.of.is_encapsulated = 1;
-    std::memcpy(key.of.outer_addresses, match.outer->data() + 12, sizeof key.of.outer_addresses);
-    std::memcpy(key.of.shim, match.outer->data() + tc_outer_bytes - tc_shim_bytes, tc_shim_bytes);
+    const auto* shim = match.outer->data() + key.of.outer_bytes - tc_shim_bytes;
+    const std::size_t both_addresses_bytes = key.of.outer_bytes == tc_outer_bytes_v4 ? 8 : 32;
+    std::memcpy(key.of.outer_addresses, shim - udp_header_bytes - both_addresses_bytes, both_addresses_bytes);
+    std::memcpy(key.of.shim, shim, tc_shim_bytes);
   }
   return key;
 }
 
 tc_action tc_offload::action_of(const offload_action& action) const noexcept {
   tc_action out{};
-  const auto [ifindex, vlan] = links_[action.port].load();
-  out.ifindex = ifindex;
-  out.vlan = static_cast<std::uint16_t>(vlan);
+  const auto by = links_[action.port].load();
+  out.ifindex = by.ifindex;
+  std::ranges::copy(by.tags_with(action.path_vlan), out.tags);
   std::ranges::copy(action.source.octets, std::ranges::copy(action.destination.octets, out.macs).out);
   out.mtu = action.mtu;
   out.decrements_ttl = action.decrements_ttl ? 1 : 0;
-  if (action.outer) {
-    out.encapsulates = 1;
+  out.outer_bytes = bytes_of(action.outer);
+  if (action.outer)
     std::memcpy(out.outer, action.outer->data(), sizeof out.outer);
-  }
   return out;
 }
 

@@ -22,9 +22,9 @@ public:
     /// As of tc_program::load().
     std::string owner;
     std::set<std::string> interfaces;
-    /// Rounded up to a power of two. Each takes 256 bytes of the kernel's memory.
+    /// Rounded up to a power of two. Each takes 320 bytes of the kernel's memory.
     std::size_t entries = 0;
-    /// False: works as on a kernel that can't carry them.
+    /// False: works as on a kernel that can't take them out of a tunnel.
     bool wants_whole_frames = true;
   };
 
@@ -34,18 +34,22 @@ public:
   [[nodiscard]] tc_abilities abilities() const noexcept { return {control_.whole_frames != 0}; }
   /// For each packet socket on a device that has the program, or had it from a former process; before it is bound.
   [[nodiscard]] int socket_filter() const { return program_->socket_filter(); }
-  /// Serves the port from now on; if that fails, trouble() says why. @param vlan as port_config::vlan.
+  /// Serves the port from now on; if that fails, trouble() says why. The VLANs are as of port_config.
   /// REQUIRES: no entry names the port.
-  void add_port(port_id port, const std::string& name, unsigned ifindex, std::uint16_t vlan);
+  void add_port(port_id port, const std::string& name, unsigned ifindex, std::uint16_t vlan,
+                std::uint16_t outer_vlan = 0);
   /// Its device keeps the program, which does nothing without entries.
   void remove_port(port_id port);
   /// Of a port that it should serve and does not, for the operator; empty if there is none.
   [[nodiscard]] std::string trouble() const;
 
   /// As of tc_program. These counts last as long as identity() stays the same.
-  [[nodiscard]] std::uint64_t forwarded_from(unsigned ifindex) const { return program_->forwarded_from(ifindex); }
+  [[nodiscard]] std::uint64_t frames_left_at(unsigned ifindex) const { return program_->frames_left_at(ifindex); }
   [[nodiscard]] std::uint64_t identity() const noexcept { return control_.seed; }
 
+  [[nodiscard]] offload_traits traits() const noexcept override {
+    return {.is_immediate = true, .takes_rewriters = true, .takes_ipv6_underlay = true};
+  }
   [[nodiscard]] std::size_t capacity() const noexcept override { return entries_.size(); }
   [[nodiscard]] bool serves(port_id port) const noexcept override { return links_[port].load().ifindex != 0; }
   [[nodiscard]] std::optional<handle> put(const offload_entry& entry) noexcept override;
@@ -59,7 +63,11 @@ public:
 
 private:
   struct link {
-    std::uint32_t ifindex = 0, vlan = 0;
+    std::uint32_t ifindex = 0;
+    std::uint16_t vlan = 0, outer_vlan = 0;
+
+    /// As tc_key has them. REQUIRES: not all three VLANs are there.
+    [[nodiscard]] std::array<std::uint16_t, 2> tags_with(std::uint16_t path_vlan) const noexcept;
   };
 
   tc_offload(std::unique_ptr<tc_program> program, bool whole_frames);

@@ -27,6 +27,8 @@
 enum {
   overlay_port = 4341,
   tcp_fin_syn_rst = 0x07,
+  tcp_ack = 0x10,
+  vlan_id_mask = 0xfff,
   /// BPF_F_ADJ_ROOM_DECAP_*, which Debian 12's headers do not have.
   decap_l3_ipv4 = 1 << 7,
   decap_l3_ipv6 = 1 << 8,
@@ -112,6 +114,8 @@ struct frame {
     struct ipv4 v4;
     struct ipv6 v6;
   } ip;
+  /// Where the first IP header is: the kernel has taken only the outer tag off.
+  __u32 ip_offset;
   /// Of the inner packet, and of its IP and L4 headers.
   __u32 ip_bytes, header_bytes;
   __u16 l4_checksum;
@@ -184,27 +188,60 @@ static __always_inline int read_packet(struct __sk_buff* skb, __u32 at, struct f
   return out->header_bytes <= out->ip_bytes && at + out->ip_bytes <= skb->len;
 }
 
+static __always_inline __u16 tag_of(__be16 protocol, __u16 control) {
+  return (protocol == bpf_htons(ETH_P_8021Q) ? tc_customer_tag : tc_service_tag) | (control & vlan_id_mask);
+}
+
+/// Fills the key's tags. @return the protocol behind them, or 0.
+static __always_inline __be16 read_tags(struct __sk_buff* skb, struct frame* out) {
+  out->ip_offset = ETH_HLEN;
+  if (!skb->vlan_present)
+    return skb->protocol;
+  out->key.of.tags[0] = tag_of(skb->vlan_proto, skb->vlan_tci);
+  if (skb->protocol != bpf_htons(ETH_P_8021Q))
+    return skb->protocol;
+  struct {
+    __be16 control, protocol;
+  } inner;
+  if (bpf_skb_load_bytes(skb, ETH_HLEN, &inner, sizeof inner) != 0)
+    return 0;
+  out->key.of.tags[1] = tag_of(bpf_htons(ETH_P_8021Q), bpf_ntohs(inner.control));
+  out->ip_offset += sizeof inner;
+  return inner.protocol;
+}
+
+/// `out` has the outer packet of the overlay, and gets the inner one in its place.
+static __always_inline int read_inner(struct __sk_buff* skb, struct frame* out) {
+  const int is_over_v6 = out->key.of.ip_version == 6;
+  const __u32 outer_bytes = is_over_v6 ? tc_outer_bytes_v6 : tc_outer_bytes_v4, all_bytes = out->ip_bytes;
+  const __u32 inner_offset = out->ip_offset + outer_bytes;
+  const __u8 ttl = out->ttl, traffic_class = out->traffic_class;
+  if ((is_over_v6 && out->l4_checksum != 0) || out->ip_offset + all_bytes != skb->len) // the lcore verifies a checksum
+    return 0;
+  out->key.of.outer_bytes = outer_bytes;
+  for (int i = 0; i < 8; ++i) {
+    out->key.of.outer_addresses[i] = out->key.of.addresses[i];
+    out->key.of.addresses[i] = 0;
+  }
+  if (!read_packet(skb, inner_offset, out) ||
+      bpf_skb_load_bytes(skb, inner_offset - tc_shim_bytes, out->key.of.shim, tc_shim_bytes) != 0)
+    return 0;
+  if (ttl < out->ttl)
+    out->ttl = ttl;
+  return all_bytes == outer_bytes + out->ip_bytes && ((traffic_class ^ out->traffic_class) & 3) == 0;
+}
+
 /// Fills the key. False when no entry may be executed on such a frame.
 static __always_inline int read_frame(struct __sk_buff* skb, struct frame* out) {
-  const int is_v6 = skb->protocol == bpf_htons(ETH_P_IPV6);
-  if ((!is_v6 && skb->protocol != bpf_htons(ETH_P_IP)) ||
-      (skb->vlan_present && skb->vlan_proto != bpf_htons(ETH_P_8021Q)) || !read_packet(skb, ETH_HLEN, out) ||
+  const __be16 protocol = read_tags(skb, out);
+  const int is_v6 = protocol == bpf_htons(ETH_P_IPV6);
+  if ((!is_v6 && protocol != bpf_htons(ETH_P_IP)) || !read_packet(skb, out->ip_offset, out) ||
       out->key.of.ip_version != (is_v6 ? 6 : 4))
     return 0;
-  if (!is_v6 && out->key.of.protocol == IPPROTO_UDP && out->key.of.ports >> 16 == bpf_htons(overlay_port)) {
-    const struct ipv4 outer = out->ip.v4;
-    if (!read_packet(skb, ETH_HLEN + tc_outer_bytes, out) ||
-        bpf_skb_load_bytes(skb, ETH_HLEN + tc_outer_bytes - tc_shim_bytes, out->key.of.shim, tc_shim_bytes) != 0 ||
-        bpf_ntohs(outer.bytes) != tc_outer_bytes + out->ip_bytes || ETH_HLEN + bpf_ntohs(outer.bytes) != skb->len ||
-        ((outer.traffic_class ^ out->traffic_class) & 3) != 0)
-      return 0;
-    out->key.of.is_encapsulated = 1;
-    __builtin_memcpy(out->key.of.outer_addresses, outer.addresses, sizeof outer.addresses);
-    if (outer.ttl < out->ttl)
-      out->ttl = outer.ttl;
-  }
+  if (out->key.of.protocol == IPPROTO_UDP && out->key.of.ports >> 16 == bpf_htons(overlay_port) &&
+      !read_inner(skb, out))
+    return 0;
   out->key.of.ifindex = skb->ifindex;
-  out->key.of.vlan = skb->vlan_present ? tc_tagged | (skb->vlan_tci & 0xfff) : 0;
   return out->ttl > 1 && bpf_skb_load_bytes(skb, 0, out->key.of.station, ETH_ALEN) == 0;
 }
 
@@ -247,6 +284,11 @@ static __always_inline int may_lack_checksum(const struct frame* in) {
   return fold(sum) == in->l4_checksum;
 }
 
+/// Whether a device or the kernel may have to segment the frame or to finish its checksum.
+static __always_inline int may_need_device(struct __sk_buff* skb, const struct frame* in) {
+  return skb->gso_size != 0 || may_lack_checksum(in);
+}
+
 /// The entry to execute on the frame; NULL: it is the lcore's.
 static __always_inline struct tc_entry* match(struct __sk_buff* skb, struct tc_control* state, struct frame* in) {
   if (skb->mark == handed_back || !read_frame(skb, in))
@@ -254,16 +296,17 @@ static __always_inline struct tc_entry* match(struct __sk_buff* skb, struct tc_c
   struct tc_entry* entry = find_entry(state, in);
   if (!entry)
     return NULL;
-  if ((in->tcp_flags & tcp_fin_syn_rst) != 0) {
-    entry->epoch = 0; // no lcore would end an inherited one, and the tuple may be used again
+  if (in->key.of.protocol == IPPROTO_TCP && (in->tcp_flags & (tcp_fin_syn_rst | tcp_ack)) != tcp_ack) {
+    if (READ_ONCE(entry->epoch) == READ_ONCE(state->inherited.epoch))
+      entry->epoch = 0; // no lcore would end it, and the tuple may be used again
     return NULL;
   }
   const __u32 segment_bytes = skb->gso_size;
   if ((segment_bytes != 0 ? in->header_bytes + segment_bytes : in->ip_bytes) > in->action.mtu ||
-      (in->action.encapsulates && tc_outer_bytes + in->ip_bytes > 0xffff))
+      in->action.outer_bytes + in->ip_bytes > 0xffff)
     return NULL;
-  if (!state->whole_frames && (in->action.encapsulates || in->key.of.is_encapsulated) &&
-      (segment_bytes != 0 || may_lack_checksum(in)))
+  // It has come by a veth, and this kernel would leave it marked as a tunnel's.
+  if (!state->whole_frames && in->key.of.outer_bytes != 0 && may_need_device(skb, in))
     return NULL;
   return entry;
 }
@@ -292,22 +335,22 @@ static __always_inline __u16 checksum_of(struct message* copy, __u64 bytes) {
   return ~fold(sum);
 }
 
-enum checksum_state { harmless, for_lcore, hostile };
+enum fate { goes_on, for_lcore, dropped };
 
 /// A guest says where its unfinished checksum belongs. Written into the headers, it would make the packet one of
 /// another flow after it has matched. The kernel checks that place only in frames that it is to segment, and no helper
 /// tells it. But to cut a frame short of it is refused, or on newer kernels makes the checksum count as finished; the
 /// frame is then put together again, with its checksum.
-static __always_inline enum checksum_state check_checksum(struct __sk_buff* skb, const struct frame* in) {
+static __always_inline enum fate check_checksum(struct __sk_buff* skb, struct frame* in) {
   const int is_tcp = in->key.of.protocol == IPPROTO_TCP;
   const __u32 first = 0, frame_bytes = skb->len;
-  const __u32 l4 = ETH_HLEN + (in->key.of.ip_version == 6 ? sizeof(struct ipv6) : sizeof(struct ipv4));
+  const __u32 l4 = in->ip_offset + (in->key.of.ip_version == 6 ? sizeof(struct ipv6) : sizeof(struct ipv4));
   const __u32 field = l4 + (is_tcp ? offsetof(union l4, tcp.checksum) : offsetof(union l4, udp.checksum));
-  if (in->key.of.is_encapsulated || skb->gso_size != 0)
-    return harmless;
+  if (in->key.of.outer_bytes != 0 || skb->gso_size != 0)
+    return goes_on;
   const long unfinished = is_unfinished(skb, field, in->l4_checksum);
   if (unfinished <= 0)
-    return unfinished == 0 ? harmless : hostile;
+    return unfinished == 0 ? goes_on : dropped;
 
   struct message* copy = bpf_map_lookup_elem(&scratch, &first);
   __u64 bytes = frame_bytes - l4;
@@ -319,52 +362,84 @@ static __always_inline enum checksum_state check_checksum(struct __sk_buff* skb,
   __u16 checksum = checksum_of(copy, bytes);
   const long cut = bpf_skb_change_tail(skb, field + 1, 0);
   if (cut != 0)
-    return cut == -EINVAL ? harmless : for_lcore;
+    return cut == -EINVAL ? goes_on : for_lcore;
   if (checksum == 0 && !is_tcp) // RFC 768
     checksum = 0xffff;
   if (bpf_skb_change_tail(skb, frame_bytes, 0) != 0 || bpf_skb_store_bytes(skb, l4, copy->bytes, bytes, 0) != 0 ||
       bpf_skb_store_bytes(skb, field, &checksum, sizeof checksum, 0) != 0)
-    return hostile;
-  return is_unfinished(skb, field, checksum) == 0 ? harmless : hostile;
+    return dropped;
+  in->l4_checksum = checksum;
+  return is_unfinished(skb, field, checksum) == 0 ? goes_on : dropped;
 }
 
-static __always_inline long grow(struct __sk_buff* skb, int whole_frames) {
-  const __u64 as_tunnel = BPF_F_ADJ_ROOM_FIXED_GSO | BPF_F_ADJ_ROOM_ENCAP_L3_IPV4 | BPF_F_ADJ_ROOM_ENCAP_L4_UDP;
-  return bpf_skb_adjust_room(skb, tc_outer_bytes, BPF_ADJ_ROOM_MAC, whole_frames ? as_tunnel : 0);
+/// @param is_marked the kernel notes that the frame is a tunnel's, so that it or a device finds the inner headers.
+static __always_inline long grow(struct __sk_buff* skb, __u32 bytes, int is_marked) {
+  const __u64 as_tunnel = BPF_F_ADJ_ROOM_FIXED_GSO | BPF_F_ADJ_ROOM_ENCAP_L4_UDP |
+                          (bytes == tc_outer_bytes_v6 ? BPF_F_ADJ_ROOM_ENCAP_L3_IPV6 : BPF_F_ADJ_ROOM_ENCAP_L3_IPV4);
+  return bpf_skb_adjust_room(skb, bytes, BPF_ADJ_ROOM_MAC, is_marked ? as_tunnel : 0);
 }
 
-static __always_inline long shrink(struct __sk_buff* skb, int whole_frames, int is_v6) {
+static __always_inline long shrink(struct __sk_buff* skb, __u32 bytes, int takes_marks_off, int is_v6) {
   const __u64 as_tunnel = BPF_F_ADJ_ROOM_FIXED_GSO | decap_l4_udp | (is_v6 ? decap_l3_ipv6 : decap_l3_ipv4);
-  return bpf_skb_adjust_room(skb, -tc_outer_bytes, BPF_ADJ_ROOM_MAC, whole_frames ? as_tunnel : 0);
+  return bpf_skb_adjust_room(skb, -(__s32)bytes, BPF_ADJ_ROOM_MAC, takes_marks_off ? as_tunnel : 0);
 }
 
-/// Makes room for outer headers, or takes them off. If that fails, the packet is as it was.
+/// Makes room for outer headers, or takes them off. REQUIRES: the frame has no tags.
 static __always_inline long resize(struct __sk_buff* skb, int whole_frames, const struct frame* in) {
-  if (in->key.of.is_encapsulated)
-    return shrink(skb, whole_frames, in->key.of.ip_version == 6);
-  if (!in->action.encapsulates)
+  if (in->key.of.outer_bytes != 0)
+    return shrink(skb, in->key.of.outer_bytes, whole_frames, in->key.of.ip_version == 6);
+  if (in->action.outer_bytes == 0)
     return 0;
   if (skb->len > ETH_HLEN + in->ip_bytes && bpf_skb_change_tail(skb, ETH_HLEN + in->ip_bytes, 0) != 0) // padding
     return -1;
-  return grow(skb, whole_frames);
+  // Marks survive a veth, and a frame that has them can't enter another tunnel. So a kernel that can't take them off
+  // gives them only to the frames that need them.
+  return grow(skb, in->action.outer_bytes, whole_frames || may_need_device(skb, in));
+}
+
+static __always_inline long push_tags(struct __sk_buff* skb, const __u16 tags[2]) {
+  long failed = 0;
+  for (int i = 1; i >= 0; --i)
+    if (tags[i] != 0)
+      failed |= bpf_skb_vlan_push(skb, bpf_htons((tags[i] & tc_service_tag) != 0 ? ETH_P_8021AD : ETH_P_8021Q),
+                                  tags[i] & vlan_id_mask);
+  return failed;
+}
+
+/// Takes the tags off, and then resize(). If that is `for_lcore`, the frame is as it was but for its VLAN priorities.
+static __always_inline enum fate unwrap(struct __sk_buff* skb, int whole_frames, const struct frame* in) {
+  for (int i = 0; i < 2; ++i)
+    if (in->key.of.tags[i] != 0 && bpf_skb_vlan_pop(skb) != 0)
+      return dropped;
+  if (resize(skb, whole_frames, in) == 0)
+    return goes_on;
+  return push_tags(skb, in->key.of.tags) == 0 ? for_lcore : dropped;
+}
+
+static __always_inline long write_outer_headers(struct __sk_buff* skb, struct frame* in, __u8 ttl) {
+  const __be16 udp_bytes = bpf_htons(tc_outer_bytes_v4 - sizeof(struct ipv4) + in->ip_bytes);
+  if (in->action.outer_bytes == tc_outer_bytes_v6) {
+    struct ipv6* outer = (struct ipv6*)in->action.outer;
+    outer->first_word = bpf_htonl(6U << 28 | (__u32)in->traffic_class << 20);
+    outer->payload_bytes = udp_bytes;
+    outer->ttl = ttl;
+    ((union l4*)(outer + 1))->udp.bytes = udp_bytes;
+    return bpf_skb_store_bytes(skb, ETH_HLEN, outer, tc_outer_bytes_v6, BPF_F_RECOMPUTE_CSUM);
+  }
+  struct ipv4* outer = (struct ipv4*)in->action.outer;
+  outer->traffic_class = in->traffic_class;
+  outer->bytes = bpf_htons(tc_outer_bytes_v4 + in->ip_bytes);
+  outer->ttl = ttl;
+  set_checksum(outer);
+  ((union l4*)(outer + 1))->udp.bytes = udp_bytes;
+  return bpf_skb_store_bytes(skb, ETH_HLEN, outer, tc_outer_bytes_v4, BPF_F_RECOMPUTE_CSUM);
 }
 
 static __always_inline long write_headers(struct __sk_buff* skb, struct frame* in) {
   struct tc_action* action = &in->action;
   const __u8 ttl = in->ttl - action->decrements_ttl;
   const int is_v6 = in->key.of.ip_version == 6;
-  __u32 at = ETH_HLEN;
-  long failed = 0;
-  if (action->encapsulates) {
-    struct ipv4* outer = (struct ipv4*)action->outer;
-    outer->traffic_class = in->traffic_class;
-    outer->bytes = bpf_htons(tc_outer_bytes + in->ip_bytes);
-    outer->ttl = ttl;
-    set_checksum(outer);
-    ((union l4*)(outer + 1))->udp.bytes = bpf_htons(tc_outer_bytes - sizeof *outer + in->ip_bytes);
-    failed |= bpf_skb_store_bytes(skb, at, outer, tc_outer_bytes, BPF_F_RECOMPUTE_CSUM);
-    at += tc_outer_bytes;
-  }
+  long failed = action->outer_bytes != 0 ? write_outer_headers(skb, in, ttl) : 0;
   if (ttl != (is_v6 ? in->ip.v6.ttl : in->ip.v4.ttl)) {
     if (is_v6)
       in->ip.v6.ttl = ttl;
@@ -372,16 +447,13 @@ static __always_inline long write_headers(struct __sk_buff* skb, struct frame* i
       in->ip.v4.ttl = ttl;
       set_checksum(&in->ip.v4);
     }
-    failed |= bpf_skb_store_bytes(skb, at, &in->ip, sizeof(struct ipv4), BPF_F_RECOMPUTE_CSUM);
+    failed |= bpf_skb_store_bytes(skb, ETH_HLEN + action->outer_bytes, &in->ip, sizeof(struct ipv4), BPF_F_RECOMPUTE_CSUM);
   }
-  struct ethhdr link = {.h_proto = bpf_htons(is_v6 && !action->encapsulates ? ETH_P_IPV6 : ETH_P_IP)};
+  const int leaves_as_v6 = action->outer_bytes != 0 ? action->outer_bytes == tc_outer_bytes_v6 : is_v6;
+  struct ethhdr link = {.h_proto = bpf_htons(leaves_as_v6 ? ETH_P_IPV6 : ETH_P_IP)};
   __builtin_memcpy(&link, action->macs, sizeof action->macs);
   failed |= bpf_skb_store_bytes(skb, 0, &link, sizeof link, 0);
-  if (in->key.of.vlan != 0)
-    failed |= bpf_skb_vlan_pop(skb);
-  if (action->vlan != 0)
-    failed |= bpf_skb_vlan_push(skb, bpf_htons(ETH_P_8021Q), action->vlan);
-  return failed;
+  return failed | push_tags(skb, action->tags);
 }
 
 static __always_inline void count(struct tc_entry* entry, const struct frame* in, __u32 segment_bytes) {
@@ -389,6 +461,11 @@ static __always_inline void count(struct tc_entry* entry, const struct frame* in
   const __u32 packets = segment_bytes != 0 && payload_bytes != 0 ? (payload_bytes - 1) / segment_bytes + 1 : 1;
   __sync_fetch_and_add(&entry->packets, packets);
   __sync_fetch_and_add(&entry->ip_bytes, payload_bytes + packets * in->header_bytes);
+}
+
+static __always_inline int leave(struct tc_device* device) {
+  ++device->left;
+  return TC_ACT_UNSPEC;
 }
 
 /// @return how many bytes of the frame the socket gets.
@@ -419,16 +496,18 @@ SEC("tc") int glocal_forward(struct __sk_buff* skb) {
   device->verdict = no_socket;
   device->unanswered = 0;
   if (verdict == to_lcore)
-    return TC_ACT_UNSPEC;
+    return leave(device);
 
   struct frame in = {};
   struct tc_entry* entry = match(skb, state, &in);
-  const enum checksum_state checksum = entry ? check_checksum(skb, &in) : for_lcore;
-  if (checksum == hostile)
+  enum fate fate = entry ? check_checksum(skb, &in) : for_lcore;
+  if (fate == goes_on)
+    fate = unwrap(skb, state->whole_frames, &in);
+  if (fate == dropped)
     return TC_ACT_SHOT;
-  if (!entry || checksum == for_lcore || resize(skb, state->whole_frames, &in) != 0) {
+  if (!entry || fate == for_lcore) {
     if (verdict == no_socket)
-      return TC_ACT_UNSPEC;
+      return leave(device);
     // The entry has gone since the filter saw it, or the kernel refuses this frame.
     skb->mark = handed_back;
     return bpf_redirect(ifindex, BPF_F_INGRESS);
@@ -436,12 +515,12 @@ SEC("tc") int glocal_forward(struct __sk_buff* skb) {
   if (write_headers(skb, &in) != 0) // out of memory
     return TC_ACT_SHOT;
   count(entry, &in, skb->gso_size);
-  ++device->forwarded;
   // A device without offloads has the kernel segment the frame and finish its checksums.
   return bpf_redirect(in.action.ifindex, 0);
 }
 
 /// Run once on a sample frame. @return 1 if a packet can enter a tunnel again after it has left one.
 SEC("tc") int glocal_probe(struct __sk_buff* skb) {
-  return grow(skb, 1) == 0 && shrink(skb, 1, 0) == 0 && grow(skb, 1) == 0;
+  const __u32 bytes = tc_outer_bytes_v4;
+  return grow(skb, bytes, 1) == 0 && shrink(skb, bytes, 1, 0) == 0 && grow(skb, bytes, 1) == 0;
 }

@@ -204,12 +204,12 @@ void tc_program::forget_deleted_devices() const {
     (void)bpf_map_delete_elem(devices, &each);
 }
 
-std::uint64_t tc_program::forwarded_from(unsigned ifindex) const {
+std::uint64_t tc_program::frames_left_at(unsigned ifindex) const {
   auto parts = one_for_each_processor();
   std::uint64_t sum = 0;
   if (bpf_map_lookup_elem(map_named(object_, "devices"), &ifindex, parts.data()) == 0)
     for (const auto& each : parts)
-      sum += each.forwarded;
+      sum += each.left;
   return sum;
 }
 
@@ -221,9 +221,10 @@ expected<tc_abilities, std::string> probe_tc() {
 }
 
 std::string to_string(const tc_abilities& abilities) {
-  return abilities.whole_frames ? "tc-eBPF; segmentation-offloaded frames cross whole"
-                                : "tc-eBPF; segmentation-offloaded frames enter tunnels through the lcore, because "
-                                  "this kernel lacks BPF_F_ADJ_ROOM_DECAP_L4_UDP";
+  return abilities.whole_frames
+             ? "tc-eBPF; segmentation-offloaded frames cross whole"
+             : "tc-eBPF; segmentation-offloaded frames enter tunnels whole, and have to be segmented "
+               "on the underlay, because this kernel lacks BPF_F_ADJ_ROOM_DECAP_L4_UDP";
 }
 
 } // namespace glocal::dataplane

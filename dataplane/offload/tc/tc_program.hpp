@@ -36,14 +36,14 @@ public:
   [[nodiscard]] tc_control& control() const noexcept { return *control_; }
   [[nodiscard]] std::span<tc_entry> entries() const noexcept { return entries_; }
 
-  /// Whether this kernel lets a frame cross tunnels before it is segmented. Cost: a system call.
+  /// Whether this kernel lets a frame leave a tunnel before it is segmented. Cost: a system call.
   [[nodiscard]] bool probe_whole_frames() const;
   /// For SO_ATTACH_BPF. A packet socket without it would get the forwarded frames, too.
   [[nodiscard]] int socket_filter() const;
   /// To tc's ingress, in place of the owner's former program. @error for the operator.
   [[nodiscard]] expected<void, std::string> attach(unsigned ifindex);
-  /// Frames that came in by the device and were forwarded, since the maps were made.
-  [[nodiscard]] std::uint64_t forwarded_from(unsigned ifindex) const;
+  /// Frames that came in by the device and were left to the lcore, whether or not one ran, since the maps were made.
+  [[nodiscard]] std::uint64_t frames_left_at(unsigned ifindex) const;
 
 private:
   explicit tc_program(std::string owner) : owner_{std::move(owner)} {}
@@ -59,6 +59,8 @@ private:
 
 /// What this machine and this process's privileges allow.
 struct tc_abilities {
+  /// They enter tunnels on every kernel. With this they also leave one, as they have to where the underlay is veths
+  /// with their offloads on; without it the lcore gets such frames, and those with an unfinished checksum.
   bool whole_frames = false;
 };
 /// Loads the programs and unloads them. @error why there is no offload, for the operator.

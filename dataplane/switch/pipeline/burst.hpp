@@ -2,15 +2,15 @@
 // The packets that go through the stages together, and what each stage has found out about them.
 //
 // Packet i is in exactly one of three forms: `simple[i]` (IPv4 from a host or a function), `others[i]` (IPv6 from
-// there, or an overlay packet), or `arrivals[i]` (on the slow path). In the first two its frame is as it came in until
-// it goes out, so that it can change to the slow path at any stage.
+// there, a packet of a function that rewrites, or an overlay packet), or `arrivals[i]` (on the slow path). In the first
+// two its frame is as it came in until it goes out, so that it can change to the slow path at any stage.
 
 #include "dataplane/switch/pipeline/ingress.hpp"
 #include "dataplane/wire/simple_packet.hpp"
 
 namespace glocal::dataplane {
 
-/// A packet of the fast path that is IPv6, or came over the overlay.
+/// A packet of the fast path that is IPv6, or came from a function that rewrites or over the overlay.
 struct fast_packet {
   const packet* frame = nullptr;
   place where;
@@ -21,9 +21,13 @@ struct fast_packet {
   std::uint8_t outer_ttl = 0;
   /// Of the inner packet.
   packet_kind kind = packet_kind::ipv4;
+  /// Of the VLAN tag that a function has given it back with; 0 without one.
+  std::uint8_t tag_bytes = 0;
+  /// The arm of a function that rewrites that it counts as having come by (rewriter_arms.hpp).
+  port_id rewriter_arm = no_port;
 
   /// Where the frame begins for a simple_packet or simple_packet_v6.
-  [[nodiscard]] const std::byte* inner() const noexcept { return frame->data + outer_bytes; }
+  [[nodiscard]] const std::byte* inner() const noexcept { return frame->data + outer_bytes + tag_bytes; }
 };
 
 struct burst {
@@ -56,6 +60,11 @@ struct burst {
     return has_misses ? classifier_answer{matched[i], passes(i)} : classifier_answer{};
   }
 };
+
+/// Returns what `use` does, when it is called with the packet as a simple_packet or a simple_packet_v6.
+auto with_ip_of(const fast_packet& in, const auto& use) noexcept {
+  return in.kind == packet_kind::ipv4 ? use(simple_packet{in.inner()}) : use(simple_packet_v6{in.inner()});
+}
 
 /// @param ip a simple_packet or simple_packet_v6.
 template <class Ip>

@@ -2,20 +2,26 @@
 
 #include "base/prefetch.hpp"
 #include "dataplane/wire/simple_burst.hpp"
+#include "dataplane/wire/vlan_tag.hpp"
 
 #include <bit>
 
 namespace glocal::dataplane {
 namespace {
 
-/// Whether a packet from a host or a function is simple IPv4, and somebody else's.
-bool is_fast_ipv4(const packet& frame, const v4_port& port) noexcept {
-  if (!is_simple(frame.view()) || !port.is_station_of(frame.data))
-    return false;
-  const simple_packet ip{frame.data};
+/// Whether a packet that came by this port is neither for a group, nor for the edge, nor for the overlay, and has hops
+/// left.
+bool is_for_others(simple_packet ip, const port_table& ports, port_id id) noexcept {
+  const auto& port = ports.v4(id);
   // From 224.0.0.0 on, addresses are of groups, or nobody's. Port 4341 may be the overlay's.
   return ip.destination_port() != lisp_data_port && ip.ttl() >= port.least_ttl && ip.destination() < 0xe000'0000 &&
          !(port.near.contains(ip.wire_destination()) && port.owns(ip.destination()));
+}
+
+/// Whether a packet from a host or a function is simple IPv4, and somebody else's.
+bool is_fast_ipv4(const packet& frame, const port_table& ports) noexcept {
+  return is_simple(frame.view()) && ports.v4(frame.in_port).is_station_of(frame.data) &&
+         is_for_others(simple_packet{frame.data}, ports, frame.in_port);
 }
 
 /// What is_fast_ipv4() asks, but that it refuses all that may be the port's own.
@@ -26,6 +32,14 @@ simple_wanted wanted_at(const v4_port& port) noexcept {
           .net = has_near ? static_cast<std::uint32_t>(port.near.net) : 0,
           .mask = has_near ? static_cast<std::uint32_t>(port.near.mask) : ~0u,
           .other_port = __builtin_bswap16(lisp_data_port)};
+}
+
+/// As is_for_others() above.
+bool is_for_others(simple_packet_v6 ip, const port_table& ports, port_id port) noexcept {
+  const auto destination = ip.destination_address();
+  // From fe00:: on, addresses are link-local or of groups.
+  return ip.destination_port() != lisp_data_port && ip.ttl() >= ports.v4(port).least_ttl &&
+         destination.octets[0] < 0xfe && !ports.v6(port).owns(destination);
 }
 
 /// @param ip a simple_packet or a simple_packet_v6.
@@ -67,6 +81,8 @@ bool read_inner(const packet& frame, Ip outer, const overlay_secrets& secrets, f
   out.inner_bytes = static_cast<std::uint16_t>(inner.size());
   out.outer_ttl = outer.ttl();
   out.kind = read->inner;
+  out.tag_bytes = 0;
+  out.rewriter_arm = no_port;
   return true;
 }
 
@@ -98,11 +114,11 @@ void burst_reader::receive(std::span<const packet> frames, burst& out) noexcept 
 /// Packets of one origin: nearly always those of the whole burst. @param are_all of the burst.
 void burst_reader::receive_alike(std::span<const packet> frames, bool are_all, burst& out) noexcept {
   const auto& first = frames.front();
-  const bool may_be_fast = context_.config.simple_lane && !context_.trace.is_watching() &&
-                           tables_.ports().has(first.in_port) && !first.is_traced();
+  const bool may_be_fast = context_.config.simple_lane && tables_.ports().has(first.in_port) && !first.is_traced();
   const auto* port = may_be_fast ? &tables_.ports().v4(first.in_port) : nullptr;
-  const auto simple = port != nullptr && port->kind != port_kind::underlay ? find_simple(frames, wanted_at(*port)) : 0;
-  if (port == nullptr || simple != ~std::uint64_t{0} >> (64 - frames.size()))
+  const auto simple =
+      port != nullptr && port->station != v4_port::no_station ? find_simple(frames, wanted_at(*port)) : 0;
+  if (port == nullptr || simple != ~std::uint64_t{0} >> (64 - frames.size()) || context_.trace.is_watching())
     return receive_singly(frames, port, simple, out);
   const auto count = out.count;
   _Pragma("GCC unroll 4") for (std::size_t i = 0; i < frames.size(); ++i) out.simple[count + i] = &frames[i];
@@ -130,22 +146,28 @@ void burst_reader::receive_singly(std::span<const packet> frames, const v4_port*
       prefetch_line(frame.data + cache_line_bytes);
   const auto first = out.count;
   auto i = first;
+  const bool is_watched = context_.trace.is_watching();
+  const auto* described = port != nullptr ? tables_.ports().find(frames.front().in_port) : nullptr;
+  const auto* rewriter = described != nullptr && described->rewrites ? described : nullptr;
   std::optional<ip_address> last_edge;
+  const auto read_other = [&](const packet& frame, fast_packet& other) {
+    return is_underlay           ? read_overlay(frame, *port, last_edge, other)
+           : rewriter != nullptr ? read_rewritten(frame, *rewriter, other)
+                                 : read_ipv6(frame, *port, other);
+  };
   for (const auto& frame : frames) {
-    const bool is_ipv4 = port != nullptr && !is_underlay && ((simple_bits & 1) != 0 || is_fast_ipv4(frame, *port));
+    const bool is_ipv4 = port != nullptr && port->station != v4_port::no_station &&
+                         ((simple_bits & 1) != 0 || is_fast_ipv4(frame, tables_.ports())) &&
+                         !(is_watched && is_traced({&frame, port->where}));
     simple_bits >>= 1;
     out.simple[i] = is_ipv4 ? &frame : nullptr;
     auto& other = out.others[i];
     if (is_ipv4) {
       if (has_keys)
         flows_.prepare(key_of_simple(simple_packet{frame.data}, port->where, by), out.keys[i]);
-    } else if (port != nullptr && has_keys &&
-               (is_underlay ? read_overlay(frame, *port, last_edge, other) : read_ipv6(frame, *port, other))) {
+    } else if (port != nullptr && has_keys && read_other(frame, other) && !(is_watched && is_traced(other))) {
       out.other_bits |= std::uint64_t{1} << i;
-      if (other.kind == packet_kind::ipv4)
-        flows_.prepare(key_of_simple(simple_packet{other.inner()}, other.where, by), out.keys[i]);
-      else
-        flows_.prepare(key_of_simple(simple_packet_v6{other.inner()}, other.where, by), out.keys[i]);
+      with_ip_of(other, [&](auto ip) { flows_.prepare(key_of_simple(ip, other.where, by), out.keys[i]); });
     } else if (!ingress_.admit(frame, out.arrivals[i]))
       continue;
     else if (has_keys)
@@ -161,16 +183,40 @@ void burst_reader::receive_singly(std::span<const packet> frames, const v4_port*
 
 /// As is_fast_ipv4().
 bool burst_reader::read_ipv6(const packet& frame, const v4_port& port, fast_packet& out) const noexcept {
-  if (!is_simple_v6(frame.view()) || !port.is_station_of(frame.data))
-    return false;
-  const simple_packet_v6 ip{frame.data};
-  const auto destination = ip.destination_address();
-  // From fe00:: on, addresses are link-local or of groups.
-  if (ip.destination_port() == lisp_data_port || ip.ttl() < port.least_ttl || destination.octets[0] >= 0xfe ||
-      tables_.ports().v6(frame.in_port).owns(destination))
+  if (!is_simple_v6(frame.view()) || !port.is_station_of(frame.data) ||
+      !is_for_others(simple_packet_v6{frame.data}, tables_.ports(), frame.in_port))
     return false;
   out = {.frame = &frame, .where = port.where, .kind = packet_kind::ipv6};
   return true;
+}
+
+/// Whether its path can be told, by its VLAN, its MAC address or its connection.
+bool burst_reader::read_rewritten(const packet& frame, const port_config& arm, fast_packet& out) const noexcept {
+  const auto vlan = vlan_of(frame.view());
+  const std::uint8_t tag_bytes = vlan != 0 ? vlan_tag_bytes : 0;
+  const auto untagged = frame.view().subspan(tag_bytes);
+  const auto read = [&](auto ip) {
+    const auto tuple = tuple_of(ip);
+    const auto [by, tag] = vlan == 0                              ? rewriters_.exit_of(arm, frame.data, &tuple)
+                           : is_addressed_to(frame.data, arm.mac) ? rewriter_arms::tagged_exit{&arm, vlan}
+                                                                  : rewriter_arms::tagged_exit{};
+    if (by == nullptr || !is_for_others(ip, tables_.ports(), by->id))
+      return false;
+    out = {.frame = &frame,
+           .where = tables_.place_at(*by, tag),
+           .kind = ip.kind,
+           .tag_bytes = tag_bytes,
+           .rewriter_arm = by->id};
+    return out.where.is_path();
+  };
+  return is_simple(untagged) ? read(simple_packet{untagged.data()})
+                             : is_simple_v6(untagged) && read(simple_packet_v6{untagged.data()});
+}
+
+[[gnu::noinline]] bool burst_reader::is_traced(const fast_packet& in) const noexcept {
+  const auto by = in.rewriter_arm != no_port ? in.rewriter_arm : in.frame->in_port;
+  return with_ip_of(
+      in, [&](auto ip) { return context_.trace.has_to_see(in.where.tenant(), tuple_of(ip), by, ip.tcp_flags()); });
 }
 
 /// Whether one of our edges has sent it to this one. @param last_edge the burst's last sender that is known to be one.

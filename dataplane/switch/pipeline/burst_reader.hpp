@@ -2,7 +2,8 @@
 // The first two stages, for all packets of a burst together: which of them may take the fast path, and what the
 // exact-match table has for each. The memory that the second needs is prefetched by the first.
 //
-// A packet may take the fast path only if ingress::admit() would do nothing but take its outer headers or a hop off.
+// A packet may take the fast path only if ingress::admit() would do nothing but take its outer headers or a hop off,
+// or read its path's tag.
 // Threading: one thread, the lcore.
 
 #include "dataplane/switch/pipeline/burst.hpp"
@@ -12,8 +13,9 @@ namespace glocal::dataplane {
 class burst_reader {
 public:
   burst_reader(switch_context& context, const forwarding_tables& tables, flow_cache& flows, const punt_path& punts,
-               ingress& in)
-      : context_{context}, tables_{tables}, cache_{flows}, flows_{flows.table()}, punts_{punts}, ingress_{in} {}
+               const rewriter_arms& rewriters, ingress& in)
+      : context_{context}, tables_{tables}, cache_{flows}, flows_{flows.table()}, punts_{punts},
+        rewriters_{rewriters}, ingress_{in} {}
 
   /// Counts the frames, and makes `out` of those that go on. REQUIRES: at most max_burst_packets, which outlive `out`.
   void receive(std::span<const packet> frames, burst& out) noexcept;
@@ -33,6 +35,8 @@ private:
   void receive_singly(std::span<const packet> frames, const v4_port* port, std::uint64_t simple_bits,
                       burst& out) noexcept;
   [[nodiscard]] bool read_ipv6(const packet& frame, const v4_port& port, fast_packet& out) const noexcept;
+  [[nodiscard]] bool read_rewritten(const packet& frame, const port_config& arm, fast_packet& out) const noexcept;
+  [[nodiscard]] bool is_traced(const fast_packet& in) const noexcept;
   [[nodiscard]] bool read_overlay(const packet& frame, const v4_port& port, std::optional<ip_address>& last_edge,
                                   fast_packet& out) const noexcept;
   [[nodiscard]] flow_table::entry find_again(const burst& packets, std::size_t i) const noexcept;
@@ -43,6 +47,7 @@ private:
   const flow_cache& cache_;
   flow_table& flows_;
   const punt_path& punts_;
+  const rewriter_arms& rewriters_;
   ingress& ingress_;
 };
 

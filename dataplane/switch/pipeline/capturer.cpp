@@ -3,8 +3,9 @@
 #include "base/hash.hpp"
 #include "dataplane/southbound/capture_session.hpp"
 #include "dataplane/southbound/tag_mac.hpp"
+#include "dataplane/switch/pipeline/filter_match.hpp"
 #include "dataplane/switch/pipeline/forwarding_tables.hpp"
-#include "dataplane/switch/pipeline/tracer.hpp"
+#include "dataplane/switch/pipeline/function_watch.hpp"
 #include "dataplane/wire/checksum.hpp"
 
 #include <algorithm>
@@ -64,18 +65,8 @@ void capturer::check_running(std::uint64_t now_ns) noexcept {
 
 bool capturer::may_match(std::uint32_t tenant, const five_tuple& tuple) const noexcept {
   const auto& filter = session_->settings().filter;
-  const auto& match = filter.match;
-  const auto fits = [&](const five_tuple& way) {
-    // Ports that are 0 may be left out of the flow's key.
-    const bool has_ports = way.source_port != 0 || way.destination_port != 0;
-    return (!match.source || match.source->contains(way.source)) &&
-           (!match.destination || match.destination->contains(way.destination)) &&
-           match.protocol.value_or(way.protocol) == way.protocol &&
-           (!has_ports ||
-            (match.source_ports.contains(way.source_port) && match.destination_ports.contains(way.destination_port)));
-  };
-  return filter.tenant.value_or(tenant) == tenant &&
-         (fits(tuple) || fits(tuple.reversed()) || session_->follows(followed_key_of(tenant, tuple)));
+  return dataplane::may_match(filter, tenant, tuple) ||
+         (filter.tenant.value_or(tenant) == tenant && session_->follows(followed_key_of(tenant, tuple)));
 }
 
 bool capturer::is_wanted(const sighting& seen) const noexcept {

@@ -16,12 +16,20 @@ wake_moderation::settings moderation_of(const switch_config& config, const lcore
           .most_events = std::min({batch, config.holds / 4, border.most_events() / 4})};
 }
 
+bool omits_udp_checksum(const switch_config& config) noexcept {
+  return config.offloads_to != nullptr && config.offloads_to->traits().takes_ipv6_underlay;
+}
+
 } // namespace
 
 edge_switch::edge_switch(const switch_config& config, lcore_channel& border, std::uint64_t now_ns)
     : context_{config, border}, moderation_{moderation_of(config, border)}, file_{config.file, config.flows,
                                                                                   config.paths},
-      tables_{config, file_}, tunnels_{config.tunnels, config.vxlan_rlocs}, flows_{context_, tables_, file_, now_ns} {}
+      tables_{config, file_}, tunnels_{config.tunnels, config.vxlan_rlocs, omits_udp_checksum(config)}, flows_{context_,
+                                                                                                               tables_,
+                                                                                                               file_,
+                                                                                                               now_ns} {
+}
 
 void edge_switch::process_burst(std::span<const packet> frames, std::uint64_t now_ns, tx_sink& out,
                                 bool is_behind) noexcept {
@@ -40,9 +48,15 @@ void edge_switch::run_stages(std::span<const packet> frames) noexcept {
   classifier_.classify_misses(burst_);
   offloader_.learn(burst_);
   // In the order they came in: the fast path stops at each packet that needs the slow one.
-  for (std::size_t i = 0; (i = fast_.forward(burst_, i)) < burst_.count; ++i)
-    if (auto* in = reader_.to_slow_path(burst_, i))
-      slow_.process(*in, reader_.entry_of(burst_, i), burst_.answer_of(i));
+  for (std::size_t i = 0; (i = fast_.forward(burst_, i)) < burst_.count; ++i) {
+    const auto syn = offloader_.read_syn(burst_, i);
+    auto* in = reader_.to_slow_path(burst_, i);
+    if (in == nullptr)
+      continue;
+    slow_.process(*in, reader_.entry_of(burst_, i), burst_.answer_of(i));
+    if (syn)
+      offloader_.learn_from_syn(*syn);
+  }
   if (ingress_.has_early_fragments()) [[unlikely]]
     while (auto in = ingress_.take_early_fragment())
       slow_.process(*in);
@@ -57,7 +71,7 @@ void edge_switch::begin(std::uint64_t now_ns, tx_sink& out, bool is_behind) noex
 }
 
 void edge_switch::finish() noexcept {
-  offloader_.follow_tracer();
+  offload_upkeep_.follow_changes();
   context_.tx.flush(*context_.sink);
   auto& counted = context_.counted;
   const auto& agent = context_.agent;
@@ -90,7 +104,7 @@ void edge_switch::link_up(port_id id, std::uint64_t now_ns, tx_sink& out) noexce
 
 std::uint64_t edge_switch::deadline() const noexcept {
   return std::min({link_.deadline(), punts_.holds().deadline(), ingress_.deadline(), egress_.deadline(),
-                   upkeep_.deadline(), meter_.deadline(), offloader_.deadline(), advertiser_.deadline(),
+                   upkeep_.deadline(), meter_.deadline(), offload_upkeep_.deadline(), advertiser_.deadline(),
                    moderation_.deadline()});
 }
 
@@ -102,7 +116,7 @@ void edge_switch::expire(std::uint64_t now_ns, tx_sink& out) noexcept {
   ingress_.expire();
   while (auto in = egress_.take_disputed()) // it goes where its path leads by now, and that may well be back
     slow_.process(*in);
-  offloader_.keep_up();
+  offload_upkeep_.keep_up();
   upkeep_.keep_up();
   meter_.keep_up();
   finish();
@@ -131,7 +145,7 @@ bool edge_switch::execute_commands(std::uint64_t now_ns, tx_sink& out) noexcept 
       executed += installer_.install_together(max_commands_at_once - executed);
       continue;
     }
-    offloader_.revoke_for(*order);
+    offload_upkeep_.prepare_for(*order);
     execute(*order);
     context_.agent.retire();
     ++executed;

@@ -7,7 +7,7 @@
 //              └→ local_stack             └→ punt_path → the agent → flow_installer
 //                   └→ advertiser, control_path → the routing daemons
 //
-// The offloader sees each burst before the fast path, and hands established flows to the offload, if there is one.
+// The offloader sees each burst before the fast path, and hands flows to the offload, if there is one.
 // Two pure functions decide for all of them: resolve() where a packet goes, and decide_miss() what becomes of one
 // without an entry. A stage calls only those that are declared before it here.
 //
@@ -19,7 +19,7 @@
 #include "dataplane/switch/pipeline/flow_installer.hpp"
 #include "dataplane/switch/pipeline/flow_meter.hpp"
 #include "dataplane/switch/pipeline/flow_upkeep.hpp"
-#include "dataplane/switch/pipeline/offloader.hpp"
+#include "dataplane/switch/pipeline/offload_upkeep.hpp"
 #include "dataplane/switch/pipeline/wake_moderation.hpp"
 
 namespace glocal::dataplane {
@@ -87,11 +87,12 @@ private:
   egress egress_{context_, tables_, tunnels_, link_, punts_, control_};
   rewriter_arms rewriters_{context_, tables_, flows_};
   ingress ingress_{context_, tables_, flows_, local_, control_, egress_, rewriters_};
-  slow_path slow_{context_, tables_, flows_, punts_, egress_, rewriters_};
-  burst_reader reader_{context_, tables_, flows_, punts_, ingress_};
-  burst_classifier classifier_{tables_};
-  fast_path fast_{context_, tables_, flows_, tunnels_, link_, reader_};
   offloader offloader_{context_, tables_, flows_, tunnels_, link_};
+  slow_path slow_{context_, tables_, flows_, punts_, egress_, rewriters_, offloader_};
+  burst_reader reader_{context_, tables_, flows_, punts_, rewriters_, ingress_};
+  burst_classifier classifier_{tables_};
+  fast_path fast_{context_, tables_, flows_, tunnels_, link_, rewriters_, reader_};
+  offload_upkeep offload_upkeep_{context_, tables_, flows_, link_, rewriters_, offloader_};
   flow_installer installer_{context_, tables_.paths(), flows_, punts_, slow_};
   flow_upkeep upkeep_{context_, tables_, flows_, punts_, slow_};
   flow_meter meter_{context_, flows_.table()};

@@ -23,8 +23,8 @@ void egress::forward(arrival& in, const forwarding_query& query) noexcept {
     return context_.drop(in.frame, drop_reason::fragment_id_reused);
   if (in.frame.is_traced()) [[unlikely]] {
     context_.trace.resolved(in.frame, query);
-    if (const auto* hop = query.hop(); hop != nullptr && action.what == forwarding_action::kind::deliver)
-      context_.trace.enters_function(in.frame, in.parsed, *hop, query.step.way);
+    if (query.hop() != nullptr && action.what == forwarding_action::kind::deliver)
+      context_.trace.enters_function(in.frame, in.parsed, query);
   }
   in.counts_as_matched = in.counts_as_matched || query.path != nullptr;
   switch (action.what) {

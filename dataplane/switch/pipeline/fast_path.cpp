@@ -1,5 +1,8 @@
 #include "dataplane/switch/pipeline/fast_path.hpp"
 
+#include "dataplane/southbound/tag_mac.hpp"
+#include "dataplane/wire/vlan_tag.hpp"
+
 namespace glocal::dataplane {
 namespace {
 
@@ -63,8 +66,8 @@ constexpr auto may_be_martian = [] {
 
 /// Has `send(query)` forward a packet whose entry is current, and counts it.
 template <class Ip, class Send>
-[[gnu::always_inline]] inline bool fast_path::follow_entry(Ip ip, place where, flow_table::entry entry,
-                                                           const Send& send) noexcept {
+[[gnu::always_inline]] inline bool fast_path::follow_entry(Ip ip, place where, port_id rewriter_arm,
+                                                           flow_table::entry entry, const Send& send) noexcept {
   auto& flow = flows_[entry.flow];
   const auto step = entry.step;
   if (flow.eid_generation != tables_.eid_generation()) [[unlikely]]
@@ -75,9 +78,14 @@ template <class Ip, class Send>
   const auto tcp_flags = ip.tcp_flags();
   const auto* path = flow.what == flow::kind::on_path ? &tables_.paths()[flow.path_slot] : nullptr;
   if ((path == nullptr && flow.what != flow::kind::by_eid) || (tcp_flags & tcp_flag::syn) != 0 ||
-      !cache_.is_fresh(entry.flow) ||
-      !send(forwarding_query{where, path != nullptr ? &path->program : nullptr, step,
-                             flow.routes[static_cast<std::size_t>(step.way)]}))
+      !cache_.is_fresh(entry.flow))
+    return false;
+  const forwarding_query query{where, path != nullptr ? &path->program : nullptr, step,
+                               flow.routes[static_cast<std::size_t>(step.way)]};
+  // Before it is sent, which may give its buffer away. To note a packet twice does no harm.
+  if (rewriter_arms::is_to_note(rewriter_arm, query))
+    rewriters_.note(rewriter_arm, entry.flow, query, tuple_of(ip), tcp_flags);
+  if (!send(query))
     return false;
   if (path != nullptr)
     cache_.count_on_path(entry, where, ip_bytes);
@@ -87,24 +95,27 @@ template <class Ip, class Send>
 
 [[gnu::noinline, gnu::flatten]] bool fast_path::forward_hit(const simple_arrival& in,
                                                             flow_table::entry entry) noexcept {
-  return follow_entry(in.ip, in.port.where, entry, [&](const forwarding_query& query) { return send(in, query); });
+  return follow_entry(in.ip, in.port.where, no_port, entry,
+                      [&](const forwarding_query& query) { return send(in, query); });
 }
 
 [[gnu::noinline, gnu::flatten]] bool fast_path::forward_hit(const fast_packet& in, flow_table::entry entry) noexcept {
-  const auto follow = [&](auto ip) {
-    return follow_entry(ip, in.where, entry, [&](const forwarding_query& query) { return send(in, ip, query); });
-  };
-  return in.kind == packet_kind::ipv4 ? follow(simple_packet{in.inner()}) : follow(simple_packet_v6{in.inner()});
+  return with_ip_of(in, [&](auto ip) {
+    return follow_entry(ip, in.where, in.rewriter_arm, entry,
+                        [&](const forwarding_query& query) { return send(in, ip, query); });
+  });
 }
 
 bool fast_path::send(const simple_arrival& in, const forwarding_query& query) noexcept {
   const auto action = resolve(tables_, query);
   if (action.what == forwarding_action::kind::tunnel) {
     const auto header = action.header;
-    return send_into_tunnel(in.frame, in.ip, in.port.kind == port_kind::attachment, *action.rloc, header);
+    return send_into_tunnel(in.frame, in.ip, 0, in.port.kind == port_kind::attachment, *action.rloc, header);
   }
-  if (action.what != forwarding_action::kind::deliver || action.vlan != 0)
+  if (action.what != forwarding_action::kind::deliver)
     return false;
+  if (action.vlan != 0)
+    return send_to_rewriter(in, query);
   const bool is_known = way_.through == action.port && !way_.near.contains(in.ip.wire_destination());
   if ((!is_known && !find_way(in, action.port)) || in.ip.ip_bytes() > way_.mtu)
     return false;
@@ -112,6 +123,19 @@ bool fast_path::send(const simple_arrival& in, const forwarding_query& query) no
   way_.from = in.frame.in_port;
   way_.route = query.path == nullptr && way_.through == action.port ? query.route : nullptr;
   return true;
+}
+
+[[gnu::noinline]] bool fast_path::send_to_rewriter(const simple_arrival& in, const forwarding_query& query) noexcept {
+  return send(fast_packet{&in.frame, in.port.where}, in.ip, query);
+}
+
+/// As link_layer::find_ready(), of the packet's next hop at the port.
+template <class Ip>
+const mac_address* fast_path::neighbour_at(port_id port, Ip ip) noexcept {
+  if constexpr (Ip::kind == packet_kind::ipv4)
+    return link_.find_ready(port, ports_.v4(port).next_hop(ip.destination()));
+  else
+    return link_.find_ready(port, ports_.v6(port).next_hop(ip.destination_address()));
 }
 
 template <class Ip>
@@ -122,17 +146,16 @@ bool fast_path::send(const fast_packet& in, Ip ip, const forwarding_query& query
   if (action.what == forwarding_action::kind::tunnel) {
     // From tunnel to tunnel it may have to wait until two edges agree on its path.
     const auto header = action.header;
-    return !is_encapsulated && send_into_tunnel(*in.frame, ip, is_hop, *action.rloc, header);
+    return !is_encapsulated && send_into_tunnel(*in.frame, ip, in.tag_bytes, is_hop, *action.rloc, header);
   }
-  if (action.what != forwarding_action::kind::deliver || action.vlan != 0)
+  if (action.what != forwarding_action::kind::deliver)
     return false;
   const auto& port = ports_.v4(action.port);
-  const mac_address* to = nullptr;
-  if constexpr (Ip::kind == packet_kind::ipv4)
-    to = link_.find_ready(action.port, port.next_hop(ip.destination()));
-  else
-    to = link_.find_ready(action.port, ports_.v6(action.port).next_hop(ip.destination_address()));
-  if (to == nullptr || ip.ip_bytes() > port.mtu)
+  const bool is_tag_in_mac = action.vlan != 0 && ports_.find(action.port)->tags_in_macs;
+  const auto tag_mac = mac_of_tag(arm_end::function, action.vlan);
+  const auto* to = is_tag_in_mac ? &tag_mac : neighbour_at(action.port, ip);
+  const bool gets_vlan = action.vlan != 0 && !is_tag_in_mac;
+  if (to == nullptr || ip.ip_bytes() > port.mtu || (gets_vlan && in.frame->headroom < vlan_tag_bytes))
     return false;
   if (way_.end != nullptr) // that may be the same port
     send_on_way();
@@ -145,15 +168,19 @@ bool fast_path::send(const fast_packet& in, Ip ip, const forwarding_query& query
       set_ttl(frame.data + ethernet_header_bytes, Ip::kind, in.outer_ttl);
   } else if (is_hop)
     Ip::decrement_ttl(frame.data);
+  else
+    frame.trim_front(in.tag_bytes);
+  if (gets_vlan)
+    (void)push_vlan(frame, action.vlan); // there is room
   set_ethernet_addresses(frame.data, *to, port.mac);
   context_.tx.push_next(queue, *context_.sink);
   return true;
 }
 
-/// @param is_hop the edge is a router to where the packet comes from.
+/// @param tag_bytes as of fast_packet. @param is_hop the edge is a router to where the packet comes from.
 template <class Ip>
-[[gnu::noinline]] bool fast_path::send_into_tunnel(const packet& frame, Ip ip, bool is_hop, const ip_address& rloc,
-                                                   const overlay_header& header) noexcept {
+[[gnu::noinline]] bool fast_path::send_into_tunnel(const packet& frame, Ip ip, std::uint8_t tag_bytes, bool is_hop,
+                                                   const ip_address& rloc, const overlay_header& header) noexcept {
   const auto* way = tunnels_.find_or_make(rloc, format_of(header), ports_);
   if (way == nullptr || frame.headroom < most_added ||
       (ip.ip_bytes() + most_added > way->through.mtu && ip.ip_bytes() > room_for_inner(way->through, header)))
@@ -169,6 +196,7 @@ template <class Ip>
   auto& queue = context_.tx.open(port);
   auto& outer = tx_queues::next(queue); // to copy it afterwards would wait for what is written here
   outer = frame;
+  outer.trim_front(tag_bytes);
   if (const auto bad = encapsulate(outer, way->through, header, inner_packet::of(ip)))
     context_.drop(outer, *bad); // as on the slow path
   else {

@@ -13,9 +13,9 @@ namespace glocal::dataplane {
 class fast_path {
 public:
   fast_path(switch_context& context, const forwarding_tables& tables, flow_cache& flows, tunnel_table& tunnels,
-            link_layer& link, const burst_reader& reader)
+            link_layer& link, rewriter_arms& rewriters, const burst_reader& reader)
       : context_{context}, tables_{tables}, ports_{tables.ports()}, cache_{flows}, flows_{flows.table()},
-        tunnels_{tunnels}, link_{link}, reader_{reader} {}
+        tunnels_{tunnels}, link_{link}, rewriters_{rewriters}, reader_{reader} {}
 
   /// Forwards the packets from number `from` on, as far as it can. @return the first that it can't, or their count.
   [[nodiscard]] std::size_t forward(const burst& packets, std::size_t from) noexcept {
@@ -58,15 +58,19 @@ private:
   // What returns false has done nothing to the packet.
   [[nodiscard]] std::size_t forward_some(const burst& packets, std::size_t from) noexcept;
   template <class Ip, class Send>
-  [[nodiscard]] bool follow_entry(Ip ip, place where, flow_table::entry entry, const Send& send) noexcept;
+  [[nodiscard]] bool follow_entry(Ip ip, place where, port_id rewriter_arm, flow_table::entry entry,
+                                  const Send& send) noexcept;
   [[nodiscard]] bool forward_hit(const simple_arrival& in, flow_table::entry entry) noexcept;
   [[nodiscard]] bool forward_hit(const fast_packet& in, flow_table::entry entry) noexcept;
   [[nodiscard]] bool send(const simple_arrival& in, const forwarding_query& query) noexcept;
   template <class Ip>
   [[nodiscard]] bool send(const fast_packet& in, Ip ip, const forwarding_query& query) noexcept;
   template <class Ip>
-  [[nodiscard]] bool send_into_tunnel(const packet& frame, Ip ip, bool is_hop, const ip_address& rloc,
-                                      const overlay_header& header) noexcept;
+  [[nodiscard]] const mac_address* neighbour_at(port_id port, Ip ip) noexcept;
+  [[nodiscard]] bool send_to_rewriter(const simple_arrival& in, const forwarding_query& query) noexcept;
+  template <class Ip>
+  [[nodiscard]] bool send_into_tunnel(const packet& frame, Ip ip, std::uint8_t tag_bytes, bool is_hop,
+                                      const ip_address& rloc, const overlay_header& header) noexcept;
 
   // Traffic of no service without entries.
   [[nodiscard]] bool passes_without_entry(const v4_port& port) const noexcept;
@@ -90,6 +94,7 @@ private:
   flow_table& flows_;
   tunnel_table& tunnels_;
   link_layer& link_;
+  rewriter_arms& rewriters_;
   const burst_reader& reader_;
   shared_way way_;
 };

@@ -1,6 +1,8 @@
 // The fast path in every role and both IP versions: it takes what it should, and does to it what the slow path does.
 
+#include "dataplane/southbound/tag_mac.hpp"
 #include "dataplane/switch/testing/edge_bench.hpp"
+#include "dataplane/wire/vlan_tag.hpp"
 
 #include <algorithm>
 #include <cstdlib>
@@ -24,11 +26,22 @@ struct role_rlocs {
 constexpr role_rlocs rlocs_v4{"192.0.1.1", "192.0.2.1", "192.0.4.1"},
     rlocs_v6{"2001:db8:f1::1", "2001:db8:f2::1", "2001:db8:f4::1"};
 
+/// The local function does not rewrite; or it gives packets back with their path's tag in some form, or as a proxy
+/// does.
+enum class role_function : std::uint8_t { plain, tags_in_macs, tags_in_vlans, untagged };
+constexpr std::uint16_t role_tag = 9;
+
+auto any_role_function() {
+  using enum role_function;
+  return Catch::Generators::values({plain, tags_in_macs, tags_in_vlans, untagged});
+}
+
 /// An edge with flows from its host's port 1 through a function elsewhere, from a stranger's port 2 through the local
 /// function, and from its host's port 3 by EID.
 struct edge_in_all_roles : edge {
-  edge_in_all_roles(bool has_fast_path, const role_addresses& hosts, const role_rlocs& edges)
-      : edge{with(has_fast_path)}, at{hosts}, rlocs{edges} {
+  edge_in_all_roles(bool has_fast_path, const role_addresses& hosts, const role_rlocs& edges,
+                    role_function kind = role_function::plain)
+      : edge{with(has_fast_path)}, at{hosts}, rlocs{edges}, function{kind} {
     auto port = attachment(host, "10.1.0.1/16");
     port.addresses.push_back(parse_interface_address("2001:db8:1::1/126").value());
     port.via_v6 = parse_ip("10.1.0.7").value(); // a neighbour that is known
@@ -43,7 +56,14 @@ struct edge_in_all_roles : edge {
                               .value()});
     renew_eids();
     order(set_path{{path, {remote_hop(rlocs.other)}}});
-    order(set_path{{path + 2, {local_hop(in_arm, out_arm)}}});
+    const bool rewrites = function != role_function::plain;
+    for (const auto id : {in_arm, out_arm}) {
+      port = *bench::edge.ports().find(id);
+      port.rewrites = rewrites;
+      port.tags_in_macs = rewrites && function != role_function::tags_in_vlans;
+      order(add_port{port});
+    }
+    order(set_path{{path + 2, {{true, in_arm, out_arm, {}, rewrites ? role_tag : std::uint16_t{0}}}}});
     order(install_flow{.forward = parsed(between(at.client, at.server, 1, 80).build()).tuple, .path = path});
     order(install_flow{.forward = parsed(between(at.stranger, at.server, 2, 80).build()).tuple, .path = path + 2});
     receive(host, between(at.client, at.server, 3, 53).build());
@@ -70,6 +90,15 @@ struct edge_in_all_roles : edge {
     return from_overlay(inner, header, rlocs.other, rlocs.own);
   }
 
+  [[nodiscard]] bytes given_back(const bytes& frame) const {
+    packet_buffer out{frame};
+    if (function == role_function::tags_in_macs)
+      set_ethernet_addresses(out.view.data, mac_of_tag(arm_end::edge, role_tag), host_mac);
+    else if (function == role_function::tags_in_vlans)
+      REQUIRE(push_vlan(out.view, role_tag));
+    return out.frame();
+  }
+
   /// A packet of each role: ingress, egress, into the function, out of it, and of no service out and in.
   static constexpr std::size_t roles = 6;
   [[nodiscard]] std::pair<port_id, bytes> packet_in_role(std::size_t role, const auto& changed,
@@ -78,7 +107,7 @@ struct edge_in_all_roles : edge {
     case 0: return {host, changed(between(at.client, at.server, 1, 80, flags))};
     case 1: return {under, tunnelled(changed(between(at.server, at.client, 80, 1, flags)), at_step(path + 1, 254))};
     case 2: return {under, tunnelled(changed(between(at.stranger, at.server, 2, 80, flags)), at_step(path + 2, 255))};
-    case 3: return {out_arm, changed(between(at.stranger, at.server, 2, 80, flags))};
+    case 3: return {out_arm, given_back(changed(between(at.stranger, at.server, 2, 80, flags)))};
     case 4: return {host, changed(between(at.client, at.server, 3, 53))};
     default: return {under, tunnelled(changed(between(at.server, at.client, 53, 3)), of_no_service())};
     }
@@ -87,6 +116,7 @@ struct edge_in_all_roles : edge {
 
   role_addresses at;
   role_rlocs rlocs;
+  role_function function;
 };
 
 /// Mostly as its role has it; else unusual in one thing.
@@ -113,7 +143,7 @@ std::pair<port_id, bytes> any_packet_in_role(const edge_in_all_roles& it, std::s
 } // namespace
 
 TEST_CASE("packets of known flows take the fast path in every role, in both IP versions, over both underlays") {
-  edge_in_all_roles it{true, GENERATE(role_v4, role_v6), GENERATE(rlocs_v4, rlocs_v6)};
+  edge_in_all_roles it{true, GENERATE(role_v4, role_v6), GENERATE(rlocs_v4, rlocs_v6), GENERATE(any_role_function())};
   const std::array<std::string, edge_in_all_roles::roles> leaves_as{"1 100/255 1>80", "0 80>1", "2 2>80",
                                                                     "1 102/254 2>80", "1 3>53", "0 53>3"};
   for (std::size_t role = 0; role < leaves_as.size(); ++role) {
@@ -124,6 +154,21 @@ TEST_CASE("packets of known flows take the fast path in every role, in both IP v
     CHECK(it.fast_packets() - before == 20);
     CHECK(it.sent_flows() == flows(20, leaves_as.at(role)));
   }
+}
+
+TEST_CASE("a trace takes only the flows that it may want off the fast path") {
+  edge_in_all_roles it{true, GENERATE(role_v4, role_v6), rlocs_v4, GENERATE(any_role_function())};
+  trace_session session{.filter = {}, .until_ns = UINT64_MAX};
+  session.filter.match.source_ports = {1, 1};
+  it.order(start_trace{session});
+  for (std::size_t role = 0; role < edge_in_all_roles::roles; ++role) {
+    INFO("role " << role);
+    const auto [port, frame] = it.packet_in_role(role, [](const packet_builder& made) { return made.build(); });
+    const auto before = it.fast_packets();
+    it.receive_burst(port, std::vector(3, frame));
+    CHECK(it.fast_packets() - before == (role < 2 ? 0 : 3));
+  }
+  CHECK(it.channel.statistics().traces_begun.value() == 3);
 }
 
 TEST_CASE("the fast path takes no overlay packet of a site or a stranger, and none for another RLOC") {
@@ -143,7 +188,9 @@ TEST_CASE("the fast path and the slow path make the same bytes of random packets
   std::mt19937_64 random{seed};
   const auto hosts = GENERATE(role_v4, role_v6);
   const auto rlocs = GENERATE(rlocs_v4, rlocs_v6);
-  edge_in_all_roles fast{true, hosts, rlocs}, slow{false, hosts, rlocs};
+  const auto function = GENERATE(any_role_function());
+  CAPTURE(function);
+  edge_in_all_roles fast{true, hosts, rlocs, function}, slow{false, hosts, rlocs, function};
   const auto in_order = [](std::vector<sent_frame> sent) {
     std::ranges::stable_sort(sent, {}, &sent_frame::port);
     return sent;

@@ -84,7 +84,7 @@ bool flow_cache::has_its_path(std::uint32_t index) const noexcept {
 void flow_cache::follow_connection(std::uint32_t index, std::uint8_t tcp_flags, direction way) noexcept {
   if (context_.config.projection == flow_projection::three_tuple) // other connections of the flow go on
     return;
-  flows_.offloaded().remove_flow(index); // what is acknowledged from here on has to be seen
+  flows_.offloaded().follow_connection(index);
   auto& used = flows_[index];
   const bool was_closed = used.is_closed();
   const auto assumed = assumed_tcp_state(used.eid_generation == tables_.eid_generation() ? used.routes[1] : nullptr);

@@ -1,41 +1,41 @@
 #include "dataplane/switch/pipeline/offloader.hpp"
 
+#include "dataplane/southbound/tag_mac.hpp"
 #include "dataplane/switch/pipeline/flow_meter.hpp"
+#include "dataplane/wire/vlan_tag.hpp"
 
-#include <algorithm>
 #include <cstring>
 
 namespace glocal::dataplane {
 namespace {
 
-/// Entries that are looked at between two bursts.
-constexpr std::uint32_t collected_at_once = 256;
-
-template <class... Command>
-bool is_one_of(const command& order) noexcept {
-  return (std::holds_alternative<Command>(order) || ...);
-}
-
-offload_outer_headers outer_headers_of(const std::byte* frame) noexcept {
-  offload_outer_headers out;
-  std::memcpy(out.data(), frame + ethernet_header_bytes, out.size());
+/// Of an overlay packet whose inner one is `outer_bytes` further in. Nothing if an offload can't check them.
+std::optional<offload_outer_headers> outer_headers_of(const std::byte* frame, std::size_t outer_bytes) noexcept {
+  constexpr std::size_t udp_checksum_offset = ipv6_header_bytes + 6;
+  const auto* ip = frame + ethernet_header_bytes;
+  const bool is_v4 = load_u8(ip) >> 4 == 4;
+  if (is_v4 ? outer_bytes != offload_outer_bytes_v4
+            : outer_bytes != offload_outer_bytes_v6 || load_be16(ip + udp_checksum_offset) != 0)
+    return std::nullopt;
+  offload_outer_headers out{};
+  std::memcpy(out.data(), ip, outer_bytes);
   return out;
 }
 
 /// What encapsulate() puts before the packets of this flow; nothing if an offload can't write that.
 std::optional<offload_outer_headers> outer_headers_for(const tunnel& through, const overlay_header& header,
-                                                       inner_packet inner) noexcept {
-  if (!through.local.is_v4() || !header.has_nsh)
-    return std::nullopt;
+                                                       const five_tuple& tuple) noexcept {
   // A packet of no length: the offload fills in what differs from one to the next.
-  std::array<std::byte, ethernet_header_bytes + offload_outer_bytes> room{};
+  parsed_packet inner;
+  inner.kind = tuple.source.is_v4() ? packet_kind::ipv4 : packet_kind::ipv6;
+  inner.tuple = tuple;
+  std::array<std::byte, ethernet_header_bytes + offload_outer_bytes_v6> room{};
   packet sample;
   sample.data = room.data() + room.size();
   sample.headroom = room.size();
-  if (encapsulate(sample, through, header, inner_packet{.kind = inner.kind, .flow_hash = inner.flow_hash}) ||
-      sample.length != room.size())
+  if (!header.has_nsh || dataplane::encapsulate(sample, through, header, inner))
     return std::nullopt;
-  return outer_headers_of(sample.data);
+  return outer_headers_of(sample.data, sample.length - ethernet_header_bytes);
 }
 
 } // namespace
@@ -49,160 +49,152 @@ void offloader::learn_from(const burst& packets) noexcept {
       continue;
     const auto in =
         simple != nullptr ? fast_packet{simple, tables_.ports().v4(simple->in_port).where} : packets.others[i];
-    if (in.kind == packet_kind::ipv4)
-      learn_from(in, simple_packet{in.inner()}, entry);
-    else
-      learn_from(in, simple_packet_v6{in.inner()}, entry);
+    const bool is_wanted = with_ip_of(in, [&](auto ip) {
+      return (ip.tcp_flags() & (tcp_flag::syn | tcp_flag::fin | tcp_flag::rst)) == 0 &&
+             is_ripe(entry.flow, ip.protocol());
+    });
+    if (!is_wanted)
+      continue;
+    if (const auto seen = read(in))
+      put(*seen, entry);
   }
 }
 
-template <class Ip>
-void offloader::learn_from(const fast_packet& in, Ip ip, flow_table::entry entry) noexcept {
+std::optional<offloader::sighting> offloader::read_syn(const fast_packet& in) const noexcept {
+  const bool is_syn = with_ip_of(in, [](auto ip) { return (ip.tcp_flags() & tcp_flag::syn) != 0; });
+  return is_syn && !in.where.is_port() ? read(in) : std::nullopt;
+}
+
+void offloader::learn_from_syn(const sighting& seen) noexcept {
+  const auto entry =
+      cache_.table().find(flow_key{seen.in.where, project(context_.config.projection, seen.match.tuple)});
+  if (entry && is_ripe(entry.flow, ip_protocol::tcp))
+    put(seen, entry);
+}
+
+void offloader::learn_from_syn(const arrival& in) noexcept {
+  const auto* port = tables_.ports().find(in.where.port());
+  // The packets that a function rewrites have their places by tags, which an entry has to match.
+  if (port != nullptr && !port->rewrites && back_end_->serves(port->id) && !in.parsed.is_icmp_error)
+    learn_from_syn(sighting{{in.where, port->id}, {port->id, port->mac, std::nullopt, in.parsed.tuple}});
+}
+
+/// Nothing if the offload can't match it.
+std::optional<offloader::sighting> offloader::read(const fast_packet& in) const noexcept {
+  const auto* frame = in.frame->data;
+  const auto port = in.frame->in_port;
+  if (!back_end_->serves(port) || (in.rewriter_arm != no_port && !traits_.takes_rewriters))
+    return std::nullopt;
+  std::optional<offload_outer_headers> outer;
+  if (in.outer_bytes != 0) {
+    outer = outer_headers_of(frame, in.outer_bytes);
+    if (!outer || (in.outer_bytes == offload_outer_bytes_v6 && !traits_.takes_ipv6_underlay))
+      return std::nullopt;
+  }
+  return sighting{
+      {in.where, port, in.rewriter_arm, static_cast<std::uint8_t>(bytes_of(outer) + in.tag_bytes), outer.has_value()},
+      {port, destination_mac(frame), outer, with_ip_of(in, [](auto ip) { return tuple_of(ip); }),
+       vlan_of(in.frame->view())}};
+}
+
+/// Whether the flow is worth entries now.
+bool offloader::is_ripe(std::uint32_t index, std::uint8_t protocol) const noexcept {
+  const auto& flow = cache_.table()[index];
+  if ((flow.what != flow::kind::on_path && flow.what != flow::kind::by_eid) || !cache_.is_fresh(index))
+    return false;
+  if (protocol != ip_protocol::tcp)
+    return flow.packets >= least_packets;
+  return traits_.is_immediate ? !flow.is_closed() : flow.packets >= least_packets && flow.is_established();
+}
+
+void offloader::put(const sighting& seen, flow_table::entry entry) noexcept {
+  const auto& [in, match] = seen;
+  const auto tenant = in.where.tenant();
+  if (context_.capture.wants_flow(tenant, match.tuple) ||
+      context_.trace.has_to_see(tenant, match.tuple, in.rewriter_arm != no_port ? in.rewriter_arm : in.port))
+    return;
   const auto& flow = cache_.table()[entry.flow];
   const auto* path = flow.what == flow::kind::on_path ? &tables_.paths()[flow.path_slot] : nullptr;
-  const auto in_port = in.frame->in_port;
-  const bool decapsulates = in.outer_bytes != 0;
-  if (flow.packets < least_packets || (path == nullptr && flow.what != flow::kind::by_eid) ||
-      (ip.protocol() == ip_protocol::tcp && !flow.is_established()) ||
-      (ip.tcp_flags() & (tcp_flag::syn | tcp_flag::fin | tcp_flag::rst)) != 0 || !cache_.is_fresh(entry.flow) ||
-      !back_end_->serves(in_port) || (decapsulates && in.outer_bytes != offload_outer_bytes))
+  offloaded_step step{.flow = entry.flow,
+                      .step = entry.step,
+                      .account = path != nullptr ? path->account : flow::no_account,
+                      .is_tcp = match.tuple.protocol == ip_protocol::tcp,
+                      .in = in,
+                      .out = {},
+                      .eid_generation = tables_.eid_generation(),
+                      .rules_generation = tables_.rules_generation()};
+  const auto action = finish(step, match.tuple);
+  if (!action)
     return;
-
-  if (context_.capture.wants_flow(in.where.tenant(), tuple_of(ip))) [[unlikely]]
-    return;
-
-  const auto finished = finish(entry, in.where, in_port, decapsulates, ip.destination_address(), inner_packet::of(ip));
-  if (!finished)
-    return;
-  const auto outer = decapsulates ? std::optional{outer_headers_of(in.frame->data)} : std::nullopt;
   if (offloaded_.is_empty())
     back_end_->renew(context_.now_ns + to_ns(lease));
-  offloaded_.put({{in_port, tables_.ports().v4(in_port).mac, outer, tuple_of(ip)},
-                  finished->action,
-                  path != nullptr ? std::optional{path->id} : std::nullopt},
-                 finished->step);
-}
-
-std::optional<offloader::finished_step> offloader::finish(flow_table::entry entry, place where, port_id in_port,
-                                                          bool decapsulates, const ip_address& destination,
-                                                          const inner_packet& inner) noexcept {
-  const auto& flow = cache_.table()[entry.flow];
-  const auto* path = flow.what == flow::kind::on_path ? &tables_.paths()[flow.path_slot] : nullptr;
-  const auto way = static_cast<std::size_t>(entry.step.way);
-  const forwarding_query query{where, path != nullptr ? &path->program : nullptr, entry.step, flow.routes[way]};
-  const auto action = resolve(tables_, query);
-  const auto& ports = tables_.ports();
-  offload_action finished;
-  finished.decrements_ttl = ports.v4(in_port).kind == port_kind::attachment;
-  ip_address hop;
-  if (action.what == forwarding_action::kind::deliver && action.vlan == 0) {
-    finished.port = action.port;
-    finished.mtu = ports.v4(action.port).mtu;
-    hop = next_hop(*ports.find(action.port), destination);
-  } else if (action.what == forwarding_action::kind::tunnel && !decapsulates) { // see egress::wait_for_agreement()
-    const auto* to = tunnels_.find_or_make(*action.rloc, format_of(action.header), ports);
-    if (to == nullptr || !(finished.outer = outer_headers_for(to->through, action.header, inner)))
-      return std::nullopt;
-    finished.port = to->through.out_port;
-    finished.mtu = static_cast<std::uint16_t>(room_for_inner(to->through, action.header));
-    hop = to->next_hop;
-  } else
-    return std::nullopt;
-  const auto* neighbour = back_end_->serves(finished.port) ? link_.find_ready(finished.port, hop) : nullptr;
-  if (neighbour == nullptr)
-    return std::nullopt;
-  finished.destination = *neighbour;
-  finished.source = ports.v4(finished.port).mac;
-  if (query.hop() != nullptr)
-    finished.hop = static_cast<std::uint16_t>(way << 8 | entry.step.position);
-  return finished_step{finished,
-                       {.flow = entry.flow,
-                        .at = {where, entry.step},
-                        .account = path != nullptr ? path->account : flow::no_account,
-                        .in_port = in_port,
-                        .out_port = finished.port,
-                        .decapsulates = decapsulates,
-                        .encapsulates = finished.outer.has_value(),
-                        .is_metered = path != nullptr && is_metered(path->program, where, entry.step, flow.routes[1]),
-                        .next_hop = hop,
-                        .next_hop_mac = finished.destination}};
-}
-
-/// False if the flow's packets come that way no more, or the offload can't take them where they go now.
-bool offloader::redirect(std::uint32_t index, const offloaded_step& step) noexcept {
-  const auto& forward = cache_.table().about(step.flow).forward;
-  const auto tuple = step.at.step.way == direction::forward ? forward : forward.reversed();
-  const auto entry = cache_.table().find(flow_key{step.at.where, tuple});
-  if (entry.flow != step.flow || entry.step != step.at.step)
-    return false;
-  const auto finished = finish(entry, step.at.where, step.in_port, step.decapsulates, tuple.destination,
-                               {.kind = tuple.source.is_v4() ? packet_kind::ipv4 : packet_kind::ipv6});
-  return finished && offloaded_.redirect(index, finished->action, finished->step);
-}
-
-void offloader::revoke_for(const command& order) noexcept {
-  if (back_end_ == nullptr || is_one_of<refuse, disown_flow, list_flows, list_paths, barrier, send_check, probe,
-                                        start_trace, stop_trace, list_usage>(order))
-    return;
-  const auto& paths = tables_.paths();
-  if (const auto* changed = std::get_if<set_path>(&order)) {
-    const auto slot = paths.find(changed->path.id);
-    if (slot != none && paths[slot].what == path_table::state::known && paths[slot].program != changed->path)
-      back_end_->revoke(changed->path.id);
-  } else if (const auto* removed = std::get_if<remove_path>(&order)) {
-    const auto slot = paths.find(removed->id);
-    if (slot != none && (!removed->unless_used || cache_.table().flows_on(slot) == 0))
-      back_end_->revoke(removed->id);
-  } else if (is_one_of<set_classifier>(order)) { // flows on paths stay where they are
-    back_end_->revoke(std::nullopt);
-    back_end_->end_inherited(context_.now_ns + to_ns(handover));
-  } else if (is_one_of<remove_flow>(order)) // nobody knows which inherited entries are that flow's
-    back_end_->end_inherited(0);
-  else {
-    // A new process is told of its ports, EIDs and secrets as news, so those leave inherited entries to the handover.
-    back_end_->revoke_all();
-    if (const auto* added = std::get_if<add_port>(&order);
-        added != nullptr ? added->port->is_new_function : is_one_of<remove_port, set_capture>(order))
-      back_end_->end_inherited(0);
-  }
-}
-
-/// Nothing is learned while it watches, because no packet takes the fast path.
-void offloader::tracer_changed() noexcept {
-  was_tracing_ = !was_tracing_;
-  if (!was_tracing_ || back_end_ == nullptr)
-    return;
-  back_end_->revoke_all();
-  back_end_->end_inherited(0);
-}
-
-void offloader::keep_up() noexcept {
   offloaded_.set_time(context_.now_ns);
-  if (context_.now_ns < deadline())
-    return;
-  if (to_collect_ == 0) {
-    back_end_->renew(context_.now_ns + to_ns(lease));
-    to_collect_ = offloaded_.high_water();
-  }
-  for (auto left = std::min(to_collect_, collected_at_once); left > 0; --left)
-    look_after(--to_collect_);
-  due_ns_ = context_.now_ns + (to_collect_ == 0 ? to_ns(collect_interval) : 0);
+  offloaded_.put({match, *action, path != nullptr ? std::optional{path->id} : std::nullopt}, step);
 }
 
-void offloader::look_after(std::uint32_t index) noexcept {
-  if (offloaded_.is_leaving(index))
-    return offloaded_.remove(index);
-  const auto* step = offloaded_.find(index);
-  if (step == nullptr)
-    return;
-  const auto silence_ns = offloaded_.collect(index);
-  if (offloaded_.awaits_action(index) && cache_.is_fresh(step->flow) && !redirect(index, *step))
-    return offloaded_.remove(index);
-  const auto* neighbour = link_.keep_known(step->out_port, step->next_hop);
-  const auto& identity = cache_.table().about(step->flow); // a capture may have learnt of it from a NAT
-  if (silence_ns >= to_ns(idle_timeout) || neighbour == nullptr || *neighbour != step->next_hop_mac ||
-      context_.capture.wants_flow(identity.tenant, identity.forward))
-    offloaded_.remove(index);
+forwarding_query offloader::query_of(const offloaded_step& step) const noexcept {
+  const auto& flow = cache_.table()[step.flow];
+  return {step.in.where, flow.what == flow::kind::on_path ? &tables_.paths()[flow.path_slot].program : nullptr,
+          step.step, flow.routes[static_cast<std::size_t>(step.step.way)]};
+}
+
+std::optional<offload_action> offloader::finish(offloaded_step& step, const five_tuple& tuple) noexcept {
+  const auto query = query_of(step);
+  const auto wanted = resolve(tables_, query);
+  offload_action action;
+  auto& out = step.out;
+  out = {};
+  // From tunnel to tunnel a packet may have to wait: egress::wait_for_agreement().
+  const bool has_way = wanted.what == forwarding_action::kind::deliver
+                           ? deliver(wanted, tuple, action, out)
+                           : wanted.what == forwarding_action::kind::tunnel && !step.in.decapsulates &&
+                                 encapsulate(wanted, tuple, action, out);
+  if (!has_way || !back_end_->serves(out.port))
+    return std::nullopt;
+  if (out.next_hop) {
+    const auto* neighbour = link_.find_ready(out.port, *out.next_hop);
+    if (neighbour == nullptr)
+      return std::nullopt;
+    out.next_hop_mac = *neighbour;
+  }
+  out.is_metered =
+      query.path != nullptr && is_metered(*query.path, query.where, query.step, cache_.table()[step.flow].routes[1]);
+  action.port = out.port;
+  action.destination = out.next_hop_mac;
+  action.source = tables_.ports().v4(out.port).mac;
+  action.decrements_ttl = tables_.ports().v4(step.in.port).kind == port_kind::attachment;
+  if (query.hop() != nullptr)
+    action.hop = static_cast<std::uint16_t>(static_cast<unsigned>(step.step.way) << 8 | step.step.position);
+  return action;
+}
+
+bool offloader::deliver(const forwarding_action& wanted, const five_tuple& tuple, offload_action& action,
+                        offloaded_exit& out) const noexcept {
+  const auto& port = *tables_.ports().find(wanted.port);
+  out.port = port.id;
+  action.mtu = port.mtu;
+  if (wanted.vlan != 0 && port.tags_in_macs)
+    out.next_hop_mac = mac_of_tag(arm_end::function, wanted.vlan);
+  else {
+    out.next_hop = next_hop(port, tuple.destination);
+    out.header_bytes = wanted.vlan != 0 ? vlan_tag_bytes : 0;
+    action.path_vlan = wanted.vlan;
+  }
+  return wanted.vlan == 0 || traits_.takes_rewriters;
+}
+
+bool offloader::encapsulate(const forwarding_action& wanted, const five_tuple& tuple, offload_action& action,
+                            offloaded_exit& out) noexcept {
+  const auto* to = tunnels_.find_or_make(*wanted.rloc, format_of(wanted.header), tables_.ports());
+  if (to == nullptr || (!to->through.local.is_v4() && !traits_.takes_ipv6_underlay))
+    return false;
+  action.outer = outer_headers_for(to->through, wanted.header, tuple);
+  action.mtu = static_cast<std::uint16_t>(room_for_inner(to->through, wanted.header));
+  out.port = to->through.out_port;
+  out.header_bytes = bytes_of(action.outer);
+  out.next_hop = to->next_hop;
+  out.rloc = *wanted.rloc;
+  return action.outer.has_value();
 }
 
 } // namespace glocal::dataplane

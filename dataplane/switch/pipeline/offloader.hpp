@@ -1,10 +1,8 @@
 #pragma once
-// Hands established flows to the offload, and takes them back (docs/design.md, "Two tiers").
+// Hands flows to the offload (docs/design.md, "Two tiers"); offload_upkeep takes them back.
 //
-// An entry is made from a packet that is about to take the fast path: its match is that packet's own headers, which
-// have passed every check, and its action is resolve()'s. Whatever resolve() depends on revokes entries before it
-// changes; the next packet then comes to the lcore, and makes the entry anew. Where an offload asks for it, the entries
-// of a re-steered path get their new action without a packet. Entries end with their flow's (flow_table.hpp).
+// An entry is made from a packet that the lcore forwards by its flow's entry: its match is that packet's own headers,
+// which have passed every check, and its action is resolve()'s. Entries end with their flow's (flow_table.hpp).
 //
 // Threading: one thread, the lcore. Without an offload it does nothing.
 
@@ -15,68 +13,69 @@ namespace glocal::dataplane {
 
 class offloader {
 public:
-  /// Of a flow at this edge, before it is offloaded: more than a request and its answer take.
+  /// Of a flow at this edge, before it is offloaded: more than a request and its answer take. TCP needs none where the
+  /// offload is immediate.
   static constexpr std::uint64_t least_packets = 16;
-  /// Counters are so late at most, and a neighbour's new MAC address is.
-  static constexpr std::chrono::milliseconds collect_interval{100};
-  /// An entry without packets makes room after so long.
-  static constexpr std::chrono::seconds idle_timeout{10};
   /// How long entries outlive their process: several restarts by systemd.
   static constexpr std::chrono::seconds lease{10};
-  /// Inherited entries last so long after the lcore has its rules, while the agent opens the arms of its functions.
-  static constexpr std::chrono::seconds handover{2};
+
+  /// What an entry needs of a packet, whose headers the slow path overwrites.
+  struct sighting {
+    offloaded_entrance in;
+    offload_match match;
+  };
 
   offloader(switch_context& context, const forwarding_tables& tables, flow_cache& flows, tunnel_table& tunnels,
             link_layer& link)
-      : context_{context}, back_end_{context.config.offloads_to}, tables_{tables}, cache_{flows},
-        offloaded_{flows.table().offloaded()}, tunnels_{tunnels}, link_{link} {}
+      : context_{context}, back_end_{context.config.offloads_to}, traits_{back_end_ != nullptr ? back_end_->traits()
+                                                                                               : offload_traits{}},
+        tables_{tables}, cache_{flows}, offloaded_{flows.table().offloaded()}, tunnels_{tunnels}, link_{link} {}
 
+  /// From the packets that are about to take the fast path.
   /// REQUIRES: the burst is matched, and none of its packets has been forwarded.
   void learn(const burst& packets) noexcept {
     if (back_end_ != nullptr)
       learn_from(packets);
   }
-  /// Before `order` is executed.
-  void revoke_for(const command& order) noexcept;
-  /// Before packets are sent: while the tracer looks for some, it has to see all.
-  void follow_tracer() noexcept {
-    if (context_.trace.is_watching() != was_tracing_) [[unlikely]]
-      tracer_changed();
+
+  // A SYN gives its direction an entry once the slow path has forwarded it, so the handshake's ACK finds one.
+  /// Of packet `i` before it takes the slow path, if it is a SYN whose place depends on its headers.
+  [[nodiscard]] std::optional<sighting> read_syn(const burst& packets, std::size_t i) const noexcept {
+    return traits_.is_immediate && packets.is_other(i) ? read_syn(packets.others[i]) : std::nullopt;
+  }
+  void learn_from_syn(const sighting& seen) noexcept;
+  /// For those whose place is their port. They may have been held. REQUIRES: the packet has been forwarded.
+  void learn_if_syn(const arrival& in) noexcept {
+    if (traits_.is_immediate && (in.parsed.tcp_flags & tcp_flag::syn) != 0 && in.where.is_port())
+      learn_from_syn(in);
   }
 
-  /// Renews the lease and reads counters; a bounded part of that.
-  void keep_up() noexcept;
-  [[nodiscard]] std::uint64_t deadline() const noexcept { return offloaded_.is_empty() ? UINT64_MAX : due_ns_; }
+  /// Fills `step.out` for the packets of `tuple` that take the step. Nothing if the offload can't forward them, or not
+  /// yet. REQUIRES: the flow's path and routes are current.
+  [[nodiscard]] std::optional<offload_action> finish(offloaded_step& step, const five_tuple& tuple) noexcept;
+  /// REQUIRES: as of finish().
+  [[nodiscard]] forwarding_query query_of(const offloaded_step& step) const noexcept;
 
 private:
-  struct finished_step {
-    offload_action action;
-    offloaded_step step;
-  };
-
-  /// For the packets that take `entry` at `where`. Nothing if an offload can't forward them, or not yet.
-  /// REQUIRES: the flow is fresh, and on a path or of no service.
-  [[nodiscard]] std::optional<finished_step> finish(flow_table::entry entry, place where, port_id in_port,
-                                                    bool decapsulates, const ip_address& destination,
-                                                    const inner_packet& inner) noexcept;
-  [[nodiscard]] bool redirect(std::uint32_t index, const offloaded_step& step) noexcept;
   void learn_from(const burst& packets) noexcept;
-  template <class Ip>
-  void learn_from(const fast_packet& in, Ip ip, flow_table::entry entry) noexcept;
-  void tracer_changed() noexcept;
-  void look_after(std::uint32_t index) noexcept;
+  void learn_from_syn(const arrival& in) noexcept;
+  [[nodiscard]] std::optional<sighting> read_syn(const fast_packet& in) const noexcept;
+  [[nodiscard]] std::optional<sighting> read(const fast_packet& in) const noexcept;
+  [[nodiscard]] bool is_ripe(std::uint32_t flow, std::uint8_t protocol) const noexcept;
+  void put(const sighting& seen, flow_table::entry entry) noexcept;
+  [[nodiscard]] bool deliver(const forwarding_action& wanted, const five_tuple& tuple, offload_action& action,
+                             offloaded_exit& out) const noexcept;
+  [[nodiscard]] bool encapsulate(const forwarding_action& wanted, const five_tuple& tuple, offload_action& action,
+                                 offloaded_exit& out) noexcept;
 
   switch_context& context_;
   offload* const back_end_;
+  const offload_traits traits_;
   const forwarding_tables& tables_;
   flow_cache& cache_;
   offload_table& offloaded_;
   tunnel_table& tunnels_;
   link_layer& link_;
-  bool was_tracing_ = false;
-  /// Entries below it are still to be looked at in this round; when the next are.
-  std::uint32_t to_collect_ = 0;
-  std::uint64_t due_ns_ = 0;
 };
 
 } // namespace glocal::dataplane

@@ -21,38 +21,45 @@ rewriter_arms::rewriter_arms(switch_context& context, const forwarding_tables& t
     : context_{context}, tables_{tables}, flows_{flows}, recent_{std::min(context.config.flows, most_recent_paths),
                                                                  context.config.hash_key} {}
 
-const port_config& rewriter_arms::recognise(const port_config& arm, arrival& in) const noexcept {
-  const auto take = [&](const port_config& by, std::uint16_t tag) -> const port_config& {
-    set_ethernet_addresses(in.frame.data, by.mac, source_mac(in.frame.data));
-    in.frame.in_port = by.id;
-    in.parsed.vlan = tag;
-    return by;
-  };
-  if (!in.parsed.is_ip() || in.parsed.vlan != 0)
-    return arm;
-  if (const auto tag = tag_of_mac(arm_end::edge, destination_mac(in.frame.data)); arm.tags_in_macs && tag != 0)
-    return take(arm, tag);
-  if (!is_addressed_to(in.frame.data, arm.mac) || in.parsed.is_fragment)
-    return arm;
-  const auto [hop, way] = crossing_of_untagged(arm, in.parsed);
-  const auto* exit =
-      hop != nullptr ? tables_.ports().find(way == direction::forward ? hop->out_arm : hop->in_arm) : nullptr;
-  return exit != nullptr ? take(*exit, hop->vlan) : arm;
+rewriter_arms::tagged_exit rewriter_arms::exit_of(const port_config& arm, const std::byte* frame,
+                                                  const five_tuple* tuple, bool is_icmp_error) const noexcept {
+  if (const auto tag = tag_of_mac(arm_end::edge, destination_mac(frame)); arm.tags_in_macs && tag != 0)
+    return {&arm, tag};
+  if (!is_addressed_to(frame, arm.mac) || tuple == nullptr)
+    return {};
+  const auto [hop, way] = crossing_of_untagged(arm, *tuple, is_icmp_error);
+  if (hop == nullptr)
+    return {};
+  return {tables_.ports().find(way == direction::forward ? hop->out_arm : hop->in_arm), hop->vlan};
 }
 
-rewriter_arms::crossing rewriter_arms::crossing_of_untagged(const port_config& arm,
-                                                            const parsed_packet& parsed) const noexcept {
+const port_config& rewriter_arms::recognise(const port_config& arm, arrival& in) const noexcept {
+  auto& parsed = in.parsed;
+  if (!parsed.is_ip() || parsed.vlan != 0)
+    return arm;
+  const auto [by, tag] =
+      exit_of(arm, in.frame.data, parsed.is_fragment ? nullptr : &parsed.tuple, parsed.is_icmp_error);
+  if (by == nullptr)
+    return arm;
+  set_ethernet_addresses(in.frame.data, by->mac, source_mac(in.frame.data));
+  in.frame.in_port = by->id;
+  parsed.vlan = tag;
+  return *by;
+}
+
+rewriter_arms::crossing rewriter_arms::crossing_of_untagged(const port_config& arm, const five_tuple& tuple,
+                                                            bool is_icmp_error) const noexcept {
   const auto tenant = tables_.sole_tenant_at(arm.id);
   if (!tenant)
     return {};
   const auto& table = flows_.table();
-  if (const auto known = table.find_connection(*tenant, parsed.tuple);
+  if (const auto known = table.find_connection(*tenant, tuple);
       known != none && table[known].what == flow::kind::on_path && flows_.has_its_path(known))
     if (const auto* hop = tagged_hop_at(table[known].path_slot, arm.id))
-      return {hop, table.about(known).forward == parsed.tuple ? direction::forward : direction::reverse};
-  if (parsed.is_icmp_error || parsed.tuple.protocol != ip_protocol::tcp)
+      return {hop, table.about(known).forward == tuple ? direction::forward : direction::reverse};
+  if (is_icmp_error || tuple.protocol != ip_protocol::tcp)
     return {};
-  const auto path = recent_.find(arm.id, parsed.tuple);
+  const auto path = recent_.find(arm.id, tuple);
   return {tagged_hop_at(path != 0 ? tables_.paths().find(path) : none, arm.id)};
 }
 
@@ -65,34 +72,32 @@ const path_hop* rewriter_arms::tagged_hop_at(std::uint32_t slot, port_id arm) co
   return nullptr;
 }
 
-void rewriter_arms::note_tagged(const arrival& in, std::uint32_t flow, const forwarding_query& query) noexcept {
-  if (query.step.way != direction::forward || in.parsed.is_icmp_error)
-    return;
+void rewriter_arms::note(port_id came_by, std::uint32_t flow, const forwarding_query& query, const five_tuple& tuple,
+                         std::uint8_t tcp_flags) noexcept {
   auto& identity = flows_.table().about(flow);
-  const auto* came_by = tables_.ports().find(in.frame.in_port);
-  if (came_by != nullptr && came_by->rewrites && identity.role != tuple_role::original)
-    tell_of_translation(in, identity);
+  if (came_by != no_port && identity.role != tuple_role::original)
+    tell_of_translation(came_by, identity, tcp_flags);
   const auto* hop = query.hop();
   if (hop == nullptr || hop->vlan == 0)
     return;
   if (identity.role == tuple_role::unseen)
     identity.role = tuple_role::original;
-  if (in.parsed.tuple.protocol == ip_protocol::tcp)
+  if (tuple.protocol == ip_protocol::tcp)
     for (const auto arm : {hop->in_arm, hop->out_arm})
-      recent_.note(arm, in.parsed.tuple, query.path->id);
+      recent_.note(arm, tuple, query.path->id);
 }
 
 /// Where there is no room to tell, the flow's next packet tries again.
-void rewriter_arms::tell_of_translation(const arrival& in, flow_identity& identity) noexcept {
+void rewriter_arms::tell_of_translation(port_id arm, flow_identity& identity, std::uint8_t tcp_flags) noexcept {
   const auto tick = static_cast<std::uint8_t>(context_.now_ns >> translation_tick_shift);
   const auto silence = static_cast<std::uint8_t>(tick - std::exchange(identity.left_at_tick, tick));
-  const bool may_be_another = may_begin_connection(in.parsed.tuple.protocol, in.parsed.tcp_flags) &&
-                              (in.parsed.tuple.protocol == ip_protocol::tcp || silence > 1);
+  const auto protocol = identity.forward.protocol;
+  const bool may_be_another =
+      may_begin_connection(protocol, tcp_flags) && (protocol == ip_protocol::tcp || silence > 1);
   if (identity.role == tuple_role::translated && !may_be_another)
     return;
-  const bool is_told =
-      context_.agent.has_room_to_spare() &&
-      context_.agent.emit(flow_translated{identity.tenant, identity.forward, identity.path, in.frame.in_port});
+  const bool is_told = context_.agent.has_room_to_spare() &&
+                       context_.agent.emit(flow_translated{identity.tenant, identity.forward, identity.path, arm});
   identity.role = is_told ? tuple_role::translated : tuple_role::retranslated;
 }
 

@@ -19,15 +19,36 @@ class rewriter_arms {
 public:
   rewriter_arms(switch_context& context, const forwarding_tables& tables, flow_cache& flows);
 
+  /// The arm that a packet counts as having come by, and its path's tag.
+  struct tagged_exit {
+    /// nullptr: its path can't be told.
+    const port_config* arm = nullptr;
+    std::uint16_t tag = 0;
+  };
+
+  /// Of a packet that came by `arm` without a VLAN. @param tuple nullptr for a fragment. REQUIRES: arm.rewrites.
+  [[nodiscard]] tagged_exit exit_of(const port_config& arm, const std::byte* frame, const five_tuple* tuple,
+                                    bool is_icmp_error = false) const noexcept;
   /// Makes a packet that came by `arm` look as if it had its path's VLAN, if its path can be told.
   /// @return the arm that it counts as having come by. REQUIRES: arm.rewrites.
   [[nodiscard]] const port_config& recognise(const port_config& arm, arrival& in) const noexcept;
 
-  /// A packet of this flow is about to take the step of `query`.
-  void note(const arrival& in, std::uint32_t flow, const forwarding_query& query) noexcept {
+  /// Whether note() has anything to do. @param came_by the arm of a function that rewrites, or `no_port`.
+  [[nodiscard]] static bool is_to_note(port_id came_by, const forwarding_query& query) noexcept {
+    if (query.path == nullptr || query.step.way != direction::forward)
+      return false;
     const auto* hop = query.hop();
-    if (query.path != nullptr && (in.parsed.vlan != 0 || (hop != nullptr && hop->vlan != 0))) [[unlikely]]
-      note_tagged(in, flow, query);
+    return came_by != no_port || (hop != nullptr && hop->vlan != 0);
+  }
+  /// A packet of this flow takes the step of `query`. REQUIRES: is_to_note().
+  void note(port_id came_by, std::uint32_t flow, const forwarding_query& query, const five_tuple& tuple,
+            std::uint8_t tcp_flags) noexcept;
+  /// Both, on the slow path.
+  void note(const arrival& in, std::uint32_t flow, const forwarding_query& query) noexcept {
+    const auto* port = in.parsed.vlan != 0 ? tables_.ports().find(in.frame.in_port) : nullptr;
+    const auto came_by = port != nullptr && port->rewrites ? port->id : no_port;
+    if (is_to_note(came_by, query) && !in.parsed.is_icmp_error) [[unlikely]]
+      note(came_by, flow, query, in.parsed.tuple, in.parsed.tcp_flags);
   }
 
 private:
@@ -37,11 +58,11 @@ private:
     direction way = direction::forward;
   };
 
-  [[nodiscard]] crossing crossing_of_untagged(const port_config& arm, const parsed_packet& parsed) const noexcept;
+  [[nodiscard]] crossing crossing_of_untagged(const port_config& arm, const five_tuple& tuple,
+                                              bool is_icmp_error) const noexcept;
   /// Of the path in this slot, or `none`.
   [[nodiscard]] const path_hop* tagged_hop_at(std::uint32_t slot, port_id arm) const noexcept;
-  void note_tagged(const arrival& in, std::uint32_t flow, const forwarding_query& query) noexcept;
-  void tell_of_translation(const arrival& in, flow_identity& identity) noexcept;
+  void tell_of_translation(port_id arm, flow_identity& identity, std::uint8_t tcp_flags) noexcept;
 
   switch_context& context_;
   const forwarding_tables& tables_;

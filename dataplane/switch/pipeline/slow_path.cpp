@@ -48,6 +48,7 @@ bool slow_path::follow_entry(arrival& in, flow_table::entry entry) noexcept {
                                  flow.routes[static_cast<std::size_t>(step.way)]};
     rewriters_.note(in, entry.flow, query);
     egress_.forward(in, query);
+    offloader_.learn_if_syn(in);
   }
   return true;
 }
@@ -147,6 +148,7 @@ void slow_path::pass(arrival& in, bool with_entry, const std::optional<rule_outc
   if (with_entry && !resolve(tables_, {.where = in.where, .route = route}).is_drop(drop_reason::unmatched))
     cache_.install_by_eid(in, route, despite);
   egress_.forward_by_eid(in, route);
+  offloader_.learn_if_syn(in);
 }
 
 void slow_path::release(std::uint32_t hold, std::uint32_t flow) noexcept {

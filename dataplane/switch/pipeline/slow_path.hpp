@@ -5,16 +5,16 @@
 // It has no state: it joins the stages that have. Threading: one thread, the lcore.
 
 #include "dataplane/switch/pipeline/egress.hpp"
-#include "dataplane/switch/pipeline/rewriter_arms.hpp"
+#include "dataplane/switch/pipeline/offloader.hpp"
 
 namespace glocal::dataplane {
 
 class slow_path {
 public:
   slow_path(switch_context& context, forwarding_tables& tables, flow_cache& flows, punt_path& punts, egress& out,
-            rewriter_arms& rewriters)
+            rewriter_arms& rewriters, offloader& offloads)
       : context_{context}, tables_{tables}, cache_{flows}, flows_{flows.table()}, punts_{punts}, egress_{out},
-        rewriters_{rewriters} {}
+        rewriters_{rewriters}, offloader_{offloads} {}
 
   /// @param entry what the table has for it. @param answer what the classifier has said of it, if it was asked.
   void process(arrival& in, flow_table::entry entry, classifier_answer answer = {}) noexcept {
@@ -46,6 +46,7 @@ private:
   punt_path& punts_;
   egress& egress_;
   rewriter_arms& rewriters_;
+  offloader& offloader_;
 };
 
 } // namespace glocal::dataplane

@@ -1,6 +1,6 @@
 #include "dataplane/switch/pipeline/tracer.hpp"
 
-#include "base/hash.hpp"
+#include "dataplane/switch/pipeline/filter_match.hpp"
 
 #include <algorithm>
 
@@ -11,35 +11,6 @@ constexpr std::uint64_t second_ns = 1'000'000'000;
 
 /// Bits of an id below a session's prefix.
 constexpr unsigned sequence_bits = 24;
-
-/// What functions leave alone of a packet, apart from its tuple: where it stands in its connection. Beyond the first 12
-/// bytes of TCP they may clamp segment sizes, and then the checksum changes.
-std::uint64_t position_in_flow(const packet& frame, const parsed_packet& parsed) noexcept {
-  const bool is_tcp = parsed.tuple.protocol == ip_protocol::tcp;
-  const std::size_t wanted = is_tcp ? 12 : 8, end = std::size_t{parsed.l3_offset} + parsed.ip_total_length;
-  const auto available = std::min<std::size_t>(end, frame.length);
-  const auto bytes = available > parsed.l4_offset ? std::min(wanted, available - parsed.l4_offset) : 0;
-  std::uint64_t low = 0;
-  std::uint32_t high = 0;
-  std::memcpy(&low, frame.data + parsed.l4_offset, std::min<std::size_t>(bytes, 8));
-  if (bytes > 8)
-    std::memcpy(&high, frame.data + parsed.l4_offset + 8, bytes - 8);
-  const std::uint64_t identification =
-      parsed.kind == packet_kind::ipv4 ? load_be16(frame.data + parsed.l3_offset + 4) : 0;
-  return low ^ (std::uint64_t{high} << 16) * 0x9e3779b97f4a7c15u ^ identification << 48;
-}
-
-/// A later fragment goes into a function with the ports of its first one, which are not known yet when it comes out.
-five_tuple tuple_on_wire(const parsed_packet& parsed) noexcept {
-  return parsed.fragment_offset == 0 ? parsed.tuple : five_tuple{parsed.tuple.source, parsed.tuple.destination};
-}
-
-/// What a proxy leaves alone of a connection, and whether the packet opens it.
-std::uint64_t ends_of_proxied(const parsed_packet& parsed, direction way) noexcept {
-  auto tuple = tuple_on_wire(parsed);
-  (way == direction::forward ? tuple.source_port : tuple.destination_port) = parsed.tcp_flags & tcp_flag::syn;
-  return hash_value(tuple);
-}
 
 entry_kind kind_of(const flow& found) noexcept {
   switch (found.what) {
@@ -53,21 +24,6 @@ entry_kind kind_of(const flow& found) noexcept {
 }
 
 } // namespace
-
-std::uint64_t content_of(const packet& frame, const parsed_packet& parsed) noexcept {
-  constexpr std::size_t most_payload_bytes = 64;
-  const auto* l4 = frame.data + parsed.l4_offset;
-  const bool has_header = parsed.fragment_offset == 0 && !parsed.is_icmp_error;
-  const auto position = has_header && parsed.tuple.protocol == ip_protocol::tcp ? load_be64(l4 + 4)
-                        : has_header && parsed.is_echo()                        ? load_be16(l4 + 6)
-                                                                                : std::uint64_t{0};
-  const std::array<std::uint64_t, 4> header{
-      position, parsed.kind == packet_kind::ipv4 ? load_be16(frame.data + parsed.l3_offset + 4) : 0u,
-      parsed.payload_length, parsed.tuple.protocol};
-  // An error's quotation is translated, too.
-  const auto bytes = parsed.is_icmp_error ? 0 : std::min<std::size_t>(parsed.payload_length, most_payload_bytes);
-  return hash_bytes(frame.data + parsed.payload_offset, bytes, hash_bytes(header.data(), sizeof header, 0));
-}
 
 tracer::tracer(std::uint64_t (*clock)() noexcept, lcore_channel& border) : clock_{clock}, border_{border} {}
 
@@ -102,6 +58,18 @@ bool tracer::is_running() noexcept {
   if (running_ && now_ns_ >= session_.until_ns)
     end(trace_end::time_over);
   return running_;
+}
+
+void tracer::expire() noexcept {
+  (void)is_running();
+  inside_.expire(now_ns_);
+  set_watching();
+}
+
+bool tracer::wants_flow(std::uint32_t tenant, const five_tuple& tuple, std::uint8_t tcp_flags) const noexcept {
+  const auto& match = session_.filter.match;
+  const auto asked = match.tcp_flags_mask & (tcp_flag::syn | tcp_flag::fin | tcp_flag::rst);
+  return running_ && ((tcp_flags ^ match.tcp_flags_value) & asked) == 0 && may_match(session_.filter, tenant, tuple);
 }
 
 trace_id tracer::new_id() noexcept {
@@ -184,17 +152,15 @@ void tracer::examine(packet& frame, const parsed_packet& parsed, const port_conf
       frame.set_trace(0);
     return;
   }
-  if (is_arm && parsed.is_ip())
-    if (bool guessed = false; auto* known = find_inside(frame, parsed, guessed)) {
-      frame.set_trace(known->trace);
-      record.trace = known->trace;
-      record.step = trace_step::returned;
-      record.value = guessed ? 1 : 0;
-      known->trace = 0;
-      --inside_count_;
-      set_watching();
-      return write(record);
-    }
+  const auto known = is_arm && parsed.is_ip() ? inside_.take(frame, parsed, now_ns_) : std::nullopt;
+  set_watching();
+  if (known) {
+    frame.set_trace(known->trace);
+    record.trace = known->trace;
+    record.step = trace_step::returned;
+    record.value = known->is_guess ? 1 : 0;
+    return write(record);
+  }
   if (!is_running || port.kind == port_kind::underlay || (is_arm && !session_.anywhere))
     return;
   if (wants(parsed, port.id, port.tenant))
@@ -225,35 +191,6 @@ void tracer::decapsulated(packet& frame, const parsed_packet& parsed, const over
   }
   if (running_ && (session_.anywhere || !header.is_on_path()) && wants(parsed, frame.in_port, header.instance_id))
     begin(frame, record);
-}
-
-tracer::inside* tracer::find_inside(const packet& frame, const parsed_packet& parsed, bool& guessed) noexcept {
-  if (inside_count_ == 0)
-    return nullptr;
-  const auto flow = hash_value(tuple_on_wire(parsed)), fingerprint = flow ^ position_in_flow(frame, parsed);
-  inside* of_flow = nullptr;
-  for (auto& each : inside_) {
-    if (each.trace == 0)
-      continue;
-    if (now_ns_ >= each.expires_ns) {
-      each.trace = 0;
-      --inside_count_;
-      continue;
-    }
-    if (each.exit != frame.in_port)
-      continue;
-    if (each.tag != 0 && each.tag == parsed.vlan && each.fingerprint == content_of(frame, parsed))
-      return &each;
-    if (each.flow != (each.tag != 0 ? ends_of_proxied(parsed, each.way) : flow))
-      continue;
-    if (each.fingerprint == fingerprint)
-      return &each;
-    if (of_flow == nullptr || each.expires_ns < of_flow->expires_ns)
-      of_flow = &each;
-  }
-  set_watching();
-  guessed = of_flow != nullptr;
-  return of_flow;
 }
 
 // --- Steps ----------------------------------------------------------------------------------------------------------
@@ -383,22 +320,10 @@ void tracer::routed(const packet& frame, const eid_route* route) noexcept {
   write(record);
 }
 
-void tracer::enters_function(const packet& frame, const parsed_packet& parsed, const path_hop& hop,
-                             direction way) noexcept {
+void tracer::enters_function(const packet& frame, const parsed_packet& parsed, const forwarding_query& query) noexcept {
   if (frame.trace() == provisional_)
     return; // of a trace of drops, which the function does not tell us about
-  auto& slot = inside_[inside_next_];
-  inside_next_ = (inside_next_ + 1) % inside_.size();
-  if (slot.trace == 0)
-    ++inside_count_;
-  const auto flow = hop.vlan != 0 ? ends_of_proxied(parsed, way) : hash_value(tuple_on_wire(parsed));
-  slot = {.trace = frame.trace(),
-          .fingerprint = hop.vlan != 0 ? content_of(frame, parsed) : flow ^ position_in_flow(frame, parsed),
-          .flow = flow,
-          .expires_ns = now_ns_ + function_patience_ns,
-          .exit = way == direction::forward ? hop.out_arm : hop.in_arm,
-          .tag = hop.vlan,
-          .way = way};
+  inside_.enter(frame, parsed, query, now_ns_);
   set_watching();
 }
 

@@ -2,15 +2,8 @@
 // Follows the packets somebody traces through one switch, and writes down what happens to them.
 //
 // A packet is traced when its frame has a trace id: given here to packets a session asks for, brought by packets from
-// other edges as metadata, or found again for what comes out of a function. All else costs the pipeline one test of a
-// word it has at hand, per step.
-//
-// A function knows nothing of ids. What goes into one is remembered for `function_patience`; what comes out by the
-// other arm is the same packet when the parts of its headers that functions leave alone agree (addresses, ports, IPv4
-// identification, TCP sequence numbers or the first 8 bytes of L4), else, for functions that rewrite those, the one of
-// the flow that went in first and is still missing; that is marked as a guess.
-// Behind a function that rewrites, the tuple is left out of that comparison and the length and the payload's start are
-// taken in; and the guess is a packet of the same client and server port.
+// other edges as metadata, or found again for what comes out of a function (function_watch.hpp). All else costs the
+// pipeline one test of a word it has at hand, per step.
 //
 // A session of drops writes the steps of the packet at hand aside and keeps them only if it is dropped or held.
 //
@@ -18,22 +11,16 @@
 // may be full: what does not fit is counted. Threading: one thread, the lcore. Nothing allocates after construction.
 
 #include "dataplane/overlay/encapsulation.hpp"
+#include "dataplane/switch/pipeline/function_watch.hpp"
 #include "dataplane/switch/pipeline/lcore_channel.hpp"
-#include "dataplane/switch/pipeline/resolve.hpp"
 #include "dataplane/switch/tables/flow_table.hpp"
 
 #include <array>
 
 namespace glocal::dataplane {
 
-/// A hash of what a NAT leaves alone of a packet. REQUIRES: parsed.is_ip().
-[[nodiscard]] std::uint64_t content_of(const packet& frame, const parsed_packet& parsed) noexcept;
-
 class tracer {
 public:
-  /// Packets inside functions at once, and for how long: a function that takes longer has lost them.
-  static constexpr std::size_t max_inside_functions = 128;
-  static constexpr std::uint64_t function_patience_ns = 2'000'000'000;
   /// Packets of other edges' traces: as many at once as a session may have, then at this pace. A peer that sends more
   /// (or makes ids up) is counted and its packets go on untraced.
   static constexpr std::uint64_t foreign_burst = trace_session::max_packets, foreign_per_second = 200;
@@ -42,12 +29,26 @@ public:
   tracer(std::uint64_t (*clock)() noexcept, lcore_channel& border);
 
   /// Time of the call the switch is in.
-  void set_time(std::uint64_t now_ns) noexcept { now_ns_ = now_ns; }
+  void set_time(std::uint64_t now_ns) noexcept {
+    now_ns_ = now_ns;
+    if (watching_) [[unlikely]]
+      expire();
+  }
 
   void start(const trace_session& session) noexcept;
   void end(trace_end why) noexcept;
   /// Whether packets from ports may concern it: then the three functions below want to see them.
   [[nodiscard]] bool is_watching() const noexcept { return watching_; }
+  /// Whether the session may want packets of this connection that have SYN, FIN and RST as in `tcp_flags`.
+  [[nodiscard]] bool wants_flow(std::uint32_t tenant, const five_tuple& tuple,
+                                std::uint8_t tcp_flags = 0) const noexcept;
+  /// Whether such packets of a known flow that come by this port have to take the slow path. REQUIRES: by < max_ports.
+  [[nodiscard]] bool has_to_see(std::uint32_t tenant, const five_tuple& tuple, port_id by,
+                                std::uint8_t tcp_flags = 0) const noexcept {
+    return watching_ && (wants_flow(tenant, tuple, tcp_flags) || inside_.may_return(tuple, by, now_ns_));
+  }
+  /// As of function_watch.
+  [[nodiscard]] std::optional<function_watch::awaited> take_awaited() noexcept { return inside_.take_awaited(); }
 
   // In. `frame` may get an id.
   /// Before anything is known of the packet.
@@ -71,7 +72,7 @@ public:
   /// Its step on its path, if it has one, and its route, if it goes by that.
   void resolved(const packet& frame, const forwarding_query& query) noexcept;
   /// What goes into a function will come out by its other arm.
-  void enters_function(const packet& frame, const parsed_packet& parsed, const path_hop& hop, direction way) noexcept;
+  void enters_function(const packet& frame, const parsed_packet& parsed, const forwarding_query& query) noexcept;
   /// The id the packet tells the next edge; 0 when it does not.
   [[nodiscard]] trace_id carried(const packet& frame, bool has_nsh) const noexcept;
   void encapsulated(const packet& frame, const ip_address& rloc, const overlay_header& header) noexcept;
@@ -83,21 +84,12 @@ public:
   void met_probe(const packet& frame, const parsed_packet& parsed, const port_config& port) noexcept;
 
 private:
-  struct inside {
-    trace_id trace = 0;
-    std::uint64_t fingerprint = 0, flow = 0, expires_ns = 0;
-    port_id exit = no_port;
-    /// Its path's, at a function that rewrites.
-    std::uint16_t tag = 0;
-    direction way = direction::forward;
-  };
-
   [[nodiscard]] std::uint64_t clock() const noexcept { return clock_ != nullptr ? clock_() : now_ns_; }
   [[nodiscard]] trace_id new_id() noexcept;
   [[nodiscard]] bool is_running() noexcept;
   [[nodiscard]] bool wants(const parsed_packet& parsed, port_id in_port, std::uint32_t tenant) const noexcept;
   [[nodiscard]] bool take_token() noexcept;
-  [[nodiscard]] inside* find_inside(const packet& frame, const parsed_packet& parsed, bool& guessed) noexcept;
+  void expire() noexcept;
   void stepped(const packet& frame, const path_program& path, path_step step) noexcept;
   void routed(const packet& frame, const eid_route* route) noexcept;
   [[nodiscard]] trace_record make(const packet& frame, trace_step step) const noexcept;
@@ -106,7 +98,7 @@ private:
   void write(const trace_record& record) noexcept;
   void commit() noexcept;
   void spend() noexcept;
-  void set_watching() noexcept { watching_ = running_ || inside_count_ > 0; }
+  void set_watching() noexcept { watching_ = running_ || !inside_.is_empty(); }
 
   std::uint64_t (*const clock_)() noexcept;
   lcore_channel& border_;
@@ -121,8 +113,7 @@ private:
   std::size_t aside_count_ = 0;
   trace_id provisional_ = 0;
 
-  std::array<inside, max_inside_functions> inside_;
-  std::size_t inside_count_ = 0, inside_next_ = 0;
+  function_watch inside_;
 
   std::uint64_t tokens_ = foreign_burst, tokens_at_ns_ = 0;
 };

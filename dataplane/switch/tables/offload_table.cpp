@@ -6,9 +6,8 @@
 namespace glocal::dataplane {
 
 offload_table::offload_table(offload* back_end, std::span<flow> flows, std::span<flow_tally> tallies, counters& counted)
-    : back_end_{back_end}, flows_{flows}, tallies_{tallies}, counted_{counted}, records_{back_end != nullptr
-                                                                                             ? back_end->capacity()
-                                                                                             : 0},
+    : back_end_{back_end}, is_immediate_{back_end != nullptr && back_end->traits().is_immediate}, flows_{flows},
+      tallies_{tallies}, counted_{counted}, records_{back_end != nullptr ? back_end->capacity() : 0},
       of_handle_(records_.capacity(), none), first_of_flow_(back_end != nullptr ? flows.size() : 0, none) {}
 
 void offload_table::put(const offload_entry& entry, const offloaded_step& step) noexcept {
@@ -69,18 +68,20 @@ std::uint64_t offload_table::collect(std::uint32_t index) noexcept {
     used.last_used_ns = std::max(used.last_used_ns, now_ns_);
     used.packets += news.packets;
     used.bytes += news.ip_bytes;
-    if (step.is_metered)
-      tallies_[step.flow].add(step.at.step.way, news.packets, news.ip_bytes);
+    if (step.out.is_metered)
+      tallies_[step.flow].add(step.step.way, news.packets, news.ip_bytes);
+    if (step.is_tcp && is_immediate_) // an entry takes no segment without ACK
+      used.tcp_state |= static_cast<std::uint8_t>(flow::sent_ack << static_cast<unsigned>(step.step.way));
   }
-  const auto frame_bytes = [&](bool has_outer) {
-    return news.ip_bytes + news.packets * (ethernet_header_bytes + (has_outer ? offload_outer_bytes : 0));
+  const auto frame_bytes = [&](std::size_t header_bytes) {
+    return news.ip_bytes + news.packets * (ethernet_header_bytes + header_bytes);
   };
-  counted_.ports[step.in_port].rx_packets.add(news.packets);
-  counted_.ports[step.in_port].rx_bytes.add(frame_bytes(step.decapsulates));
-  counted_.ports[step.out_port].tx_packets.add(news.packets);
-  counted_.ports[step.out_port].tx_bytes.add(frame_bytes(step.encapsulates));
+  counted_.ports[step.in.port].rx_packets.add(news.packets);
+  counted_.ports[step.in.port].rx_bytes.add(frame_bytes(step.in.header_bytes));
+  counted_.ports[step.out.port].tx_packets.add(news.packets);
+  counted_.ports[step.out.port].tx_bytes.add(frame_bytes(step.out.header_bytes));
   if (step.account != flow::no_account)
-    count_step(counted_.paths[step.account], step.at.where, step.at.step, news);
+    count_step(counted_.paths[step.account], step.in.where, step.step, news);
   counted_.exact_hits.add(news.packets);
   counted_.offloaded_packets.add(news.packets);
   return 0;
@@ -97,7 +98,7 @@ void offload_table::remove(std::uint32_t index) noexcept {
   // It went on for a moment after the first FIN, so it may have carried the last acknowledgement.
   if (gone.what == state::leaving && gone.step.flow != none)
     if (auto& seen = flows_[gone.step.flow].tcp_state; (seen & flow::both_closed) == flow::both_closed)
-      seen |= static_cast<std::uint8_t>(flow::sent_ack << static_cast<unsigned>(gone.step.at.step.way));
+      seen |= static_cast<std::uint8_t>(flow::sent_ack << static_cast<unsigned>(gone.step.step.way));
   back_end_->release(gone.handle);
   of_handle_[gone.handle] = none;
   unlink(index);

@@ -26,19 +26,45 @@ inline void count_step(path_counters& on, place where, path_step step, offload_c
   }
 }
 
-/// What the lcore has to know of an entry to count its packets and to follow its neighbour.
+/// How an entry's packets come in.
+struct offloaded_entrance {
+  place where;
+  port_id port = no_port;
+  /// As of fast_packet.
+  port_id rewriter_arm = no_port;
+  /// Of the outer headers or the path's VLAN tag.
+  std::uint8_t header_bytes = 0;
+  bool decapsulates = false;
+};
+
+/// How they leave.
+struct offloaded_exit {
+  port_id port = no_port;
+  /// Of the outer headers or the path's VLAN tag.
+  std::uint8_t header_bytes = 0;
+  /// They go into their flow's tally.
+  bool is_metered = false;
+  /// Nothing where the path's tag is the MAC address.
+  std::optional<ip_address> next_hop{};
+  mac_address next_hop_mac{};
+  /// Of the tunnel, if there is one.
+  ip_address rloc{};
+
+  bool operator==(const offloaded_exit&) const = default;
+};
+
+/// What the lcore has to know of an entry to count its packets, and to tell whether it is still right.
 struct offloaded_step {
   /// `none` once the flow has ended.
   std::uint32_t flow = none;
-  flow_entry at;
+  path_step step;
   /// Of its path; `flow::no_account` for traffic of no service.
   std::uint16_t account = flow::no_account;
-  port_id in_port = no_port, out_port = no_port;
-  bool decapsulates = false, encapsulates = false;
-  /// Its packets go into the flow's tally.
-  bool is_metered = false;
-  ip_address next_hop;
-  mac_address next_hop_mac;
+  bool is_tcp = false;
+  offloaded_entrance in;
+  offloaded_exit out;
+  /// Of the EID table and the rules by which it was last found to be right.
+  std::uint32_t eid_generation = 0, rules_generation = 0;
 };
 
 class offload_table {
@@ -63,6 +89,14 @@ public:
     if (!is_empty() && first_of_flow_[flow] != none)
       remove_all_of(flow, keeps_resteered);
   }
+  /// A SYN, FIN or RST of the flow has come to the lcore, which has to know what was acknowledged before it, and what
+  /// is after it. Where counts are late, only packets can tell that, so the entries go.
+  void follow_connection(std::uint32_t flow) noexcept {
+    if (is_immediate_)
+      collect_flow(flow);
+    else
+      remove_flow(flow);
+  }
   /// The flow's index may be another's from now on. REQUIRES: remove_flow().
   void forget_flow(std::uint32_t flow) noexcept {
     while (!is_empty() && first_of_flow_[flow] != none)
@@ -74,6 +108,11 @@ public:
   /// Null where no entry has this index, or it is removed.
   [[nodiscard]] const offloaded_step* find(std::uint32_t index) const noexcept {
     return records_[index].what == state::forwarding ? &records_[index].step : nullptr;
+  }
+  /// The entry is right by these generations, too.
+  void confirm(std::uint32_t index, std::uint32_t eid_generation, std::uint32_t rules_generation) noexcept {
+    records_[index].step.eid_generation = eid_generation;
+    records_[index].step.rules_generation = rules_generation;
   }
   /// Whether it is removed, and remove() has to be called again for its last counts.
   [[nodiscard]] bool is_leaving(std::uint32_t index) const noexcept { return records_[index].what == state::leaving; }
@@ -104,6 +143,7 @@ private:
   void unlink(std::uint32_t index) noexcept;
 
   offload* const back_end_;
+  const bool is_immediate_;
   const std::span<flow> flows_;
   const std::span<flow_tally> tallies_;
   counters& counted_;

@@ -37,7 +37,7 @@ v4_port v4_of(const port_config& config) noexcept {
     }
   out.near = near_of(out, owned);
   out.next_hops = config.next_hops != nullptr ? config.next_hops->of_tenant(0) : nullptr;
-  // At an arm that rewrites, the slow path finds a packet's place.
+  // At an arm that rewrites, a packet's place depends on its tag.
   if (config.kind != port_kind::underlay && config.kind != port_kind::control && !config.rewrites) {
     std::array<std::byte, 8> begin{};
     std::memcpy(begin.data(), config.mac.octets.data(), config.mac.octets.size());

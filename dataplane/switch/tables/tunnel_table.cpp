@@ -27,6 +27,7 @@ std::optional<tunnel_table::way> tunnel_table::plan(const ip_address& rloc, tunn
   way out{rloc, format, make_tunnel(encapsulation, own_address_for(*port, to), to, {}, {}, port->id, port->mtu),
           next_hop(*port, to)};
   out.through.offloads_checksum = port->offloads_checksum;
+  out.through.has_udp_checksum &= !omits_checksum_;
   return out;
 }
 

@@ -27,9 +27,9 @@ public:
     ip_address next_hop;
   };
 
-  /// @param vxlan_rlocs as of switch_config.
-  explicit tunnel_table(std::size_t capacity, std::vector<ip_address> vxlan_rlocs = {})
-      : ways_{capacity}, index_{capacity}, vxlan_rlocs_{std::move(vxlan_rlocs)} {
+  /// @param vxlan_rlocs as of switch_config. @param omits_checksum no tunnel has a UDP checksum.
+  explicit tunnel_table(std::size_t capacity, std::vector<ip_address> vxlan_rlocs = {}, bool omits_checksum = false)
+      : ways_{capacity}, index_{capacity}, vxlan_rlocs_{std::move(vxlan_rlocs)}, omits_checksum_{omits_checksum} {
     recent_.fill(none);
   }
 
@@ -72,6 +72,7 @@ private:
   std::array<std::uint32_t, 64> recent_;
   std::vector<detour> detours_;
   std::vector<ip_address> vxlan_rlocs_;
+  bool omits_checksum_;
 };
 
 } // namespace glocal::dataplane

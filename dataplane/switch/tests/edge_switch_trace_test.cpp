@@ -187,7 +187,7 @@ TEST_CASE("the functions' memory is bounded, and the newest packets are in it") 
     store_be16(frame.data() + 14 + 10, internet_checksum(byte_view{frame}.subspan(14, 20)));
     return frame;
   };
-  const auto count = tracer::max_inside_functions + 3;
+  const auto count = function_watch::max_packets + 3;
   for (std::size_t i = 1; i <= count; ++i, ++it.now_ns)
     it.receive(under, from_overlay(numbered(i), traced_step(path, 255, i)));
   (void)records(it);
