@@ -1,6 +1,6 @@
 #include "actors/lisp/map_cache.hpp"
 
-#include "actors/lisp/map_server.hpp"
+#include "actors/lisp/site_keys.hpp"
 
 #include <algorithm>
 

@@ -45,7 +45,7 @@ struct map_server_counters {
   std::uint64_t subscribed = 0, unsubscribed = 0, adopted = 0, acknowledged = 0, given_up = 0;
   std::array<std::uint64_t, refusal_count> refusals{};
 
-  std::uint64_t& operator[](refusal why) noexcept { return refusals[static_cast<std::size_t>(why)]; }
+  void refuse(refusal why) noexcept { ++refusals[static_cast<std::size_t>(why)]; }
   std::uint64_t operator[](refusal why) const noexcept { return refusals[static_cast<std::size_t>(why)]; }
 };
 

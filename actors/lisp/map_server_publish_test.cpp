@@ -298,7 +298,7 @@ TEST_CASE("changes made by others than xTRs are pushed too, by every node to tho
 
 TEST_CASE("news beyond what may be unacknowledged is told later") {
   constexpr std::size_t subscribers = 200, at_once = 255;
-  static_assert(subscribers * 2 * at_once > map_server::max_unacknowledged);
+  static_assert(subscribers * 2 * at_once > notify_retransmitter::max_unacknowledged);
   world w;
   for (std::uint8_t id = 1; id <= subscribers; ++id, w.now += 1s)
     (void)w.receive(acknowledged(only<map_notify>(w.receive(encapsulated(subscription("192.168.0.0/16", 100, id))))));

@@ -44,6 +44,16 @@ public:
     const auto at = names_.find(name);
     return at == names_.end() ? nullptr : at->second;
   }
+  /// Null if no site has all of `eid`.
+  [[nodiscard]] const site* site_of(const instance_prefix& eid) const {
+    const auto found = find(eid);
+    return found ? found->of : nullptr;
+  }
+  /// What the xTRs of that EID survive; the plain profile if it is no site's.
+  [[nodiscard]] const peer_profile& profile_of(const instance_prefix& eid) const {
+    const auto* of = site_of(eid);
+    return of == nullptr ? plain_profile() : *of->profile;
+  }
   /// Adds the prefixes before and after `eid` in order that do not hold it: enough for holes (dataplane/lisp/negative).
   void add_neighbours(const instance_prefix& eid, std::vector<ip_prefix>& out) const {
     const auto wanted = key_of(eid);

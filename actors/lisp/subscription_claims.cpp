@@ -1,14 +1,10 @@
 #include "actors/lisp/subscription_claims.hpp"
 
+#include "actors/lisp/site_keys.hpp"
+
 #include <algorithm>
 
 namespace glocal::lisp {
-
-bool is_signed_by(const site& of, const map_notify_ack& ack, byte_view payload) {
-  return std::ranges::any_of(of.keys, [&](const site_key& key) {
-    return key.id == ack.auth.key_id && key.secret.verify(payload) == auth_verdict::good;
-  });
-}
 
 subscription_claims::claims::iterator subscription_claims::forget(claims::iterator one) {
   by_receiver_.erase(one->second.indexed);

@@ -83,7 +83,4 @@ private:
   std::uint64_t change_count_ = 0;
 };
 
-/// Whether an acknowledgement was signed with one of the site's keys. @param payload its datagram.
-[[nodiscard]] bool is_signed_by(const site& of, const map_notify_ack& ack, byte_view payload);
-
 } // namespace glocal::lisp
