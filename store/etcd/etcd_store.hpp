@@ -1,33 +1,20 @@
 #pragma once
 // The global state on etcd alone: no slots of our own, one history of revisions for all tables, etcd's leases.
 //
-// - What came while an earlier request was under way goes as the next transaction: of one lane, of which there are few;
-//   a key has its lane, so that what is done to it happens in its caller's order.
-// - All watches share one stream; each begins with a snapshot. Store nodes write heartbeats into etcd, which every
-//   stream hears: one that is silent for `silence_limit`, as a member cut off from the others is, makes the watches
-//   suspect and is opened at the next endpoint: later each time that happens again, as an etcd is also silent while it
-//   prepares a large revision. What etcd has compacted meanwhile is told as a resync.
-// - An answer that was lost is asked for again, as store_client does: a conditional write that finds its own value
-//   succeeded, and one that finds another's, where entries are changed, does not know. Tables that are volatile are not
-//   asked again, nor are writes that are to happen at most once. An answer that is too large counts as lost, and its
-//   operations go again in smaller transactions; but no get that would find a later write.
-// - Etcd's leases live whole seconds, two at least, and keep the time they were first granted.
+// This class passes each call to the part whose job it is; each member's header says how its part uses etcd. Store
+// nodes write heartbeats into etcd, by which every stream of watches knows that it hears.
 // Answers of another etcd cluster than the first one heard of are refused.
 // Slot and positions in watch_events: one slot, 0.
 // Threading: store's; HTTP and decoding are on the client's thread. REQUIRES of the owner: tick() about once a second.
 
 #include "store/api/store.hpp"
-#include "store/client/page_pace.hpp"
-#include "store/etcd/etcd_client.hpp"
-#include "store/etcd/row_codec.hpp"
+#include "store/etcd/etcd_leases.hpp"
+#include "store/etcd/etcd_watches.hpp"
 
 #include <chrono>
 #include <cstddef>
-#include <deque>
 #include <functional>
-#include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -49,16 +36,11 @@ struct etcd_store_settings {
 
 class etcd_store final : public store {
 public:
-  /// Has a function run in the owner's context, later, in the order of the calls; called on any thread.
-  using executor = std::function<void(std::function<void()>)>;
-  using events_callback = std::function<void(std::vector<watch_event>)>;
-  struct counters {
-    std::uint64_t calls = 0, operations = 0, transactions = 0, failures = 0;
-    std::uint64_t watch_events = 0, suspects = 0, resyncs = 0;
-  };
+  using executor = etcd_session::executor;
+  using events_callback = etcd_watches::events_callback;
+  using counters = etcd_store_counters;
 
   etcd_store(std::shared_ptr<etcd_client> client, etcd_store_settings settings, executor in_owner);
-  ~etcd_store() override;
 
   void execute(batch operations, batch_callback done) override {
     execute(std::move(operations), settings_.deadline, false, std::move(done));
@@ -90,105 +72,28 @@ public:
 
   void tick(timestamp now);
 
-  [[nodiscard]] counters count() const noexcept { return counters_; }
-  [[nodiscard]] std::size_t open_operations() const noexcept { return open_operations_; }
+  [[nodiscard]] counters count() const noexcept { return status_.counters; }
+  [[nodiscard]] std::size_t open_operations() const noexcept { return transactions_.open_operations(); }
   [[nodiscard]] std::size_t watches() const noexcept { return watches_.size(); }
-  [[nodiscard]] std::size_t watches_not_live() const;
+  [[nodiscard]] std::size_t watches_not_live() const { return watches_.not_live(); }
   /// Whether the last request was answered.
-  [[nodiscard]] bool answers() const noexcept { return answers_; }
+  [[nodiscard]] bool answers() const noexcept { return status_.answers; }
   /// Whether etcd has refused a write for lack of space (NOSPACE), and has not been seen to take writes since.
-  [[nodiscard]] bool is_full() const noexcept { return is_full_; }
+  [[nodiscard]] bool is_full() const noexcept { return status_.is_full; }
 
 private:
-  struct shared;
-  struct call;
-  struct item {
-    std::shared_ptr<call> owner;
-    std::size_t place = 0;
-    operation op;
-    bool at_most_once = false;
-    bool may_have_happened = false;
-    /// It was in a transaction whose answer was too large.
-    bool goes_with_few = false;
-  };
-  struct lane {
-    std::deque<item> queue;
-    bool busy = false;
-  };
-  struct flight;
-  struct running_scan;
-  struct open_watch;
+  void write_heartbeat();
 
-  void post(std::function<void()> what);
-  void pump(std::size_t lane);
-  [[nodiscard]] std::shared_ptr<flight> take_flight(std::size_t lane);
-  void land(const std::shared_ptr<flight>& landed);
-  /// What waits and has waited too long.
-  void fail_late(std::size_t lane);
-  void finish(const item& one, op_result result);
-  void fail(const item& one, store_error why);
-  void settle(call& done);
-  void scan_on(const std::shared_ptr<running_scan>& scan);
-  struct lease_answer;
-  /// A request about one lease.
-  void ask_lease(const char* path, std::string body, std::chrono::milliseconds within,
-                 std::function<void(lease_answer)> then);
-
-  struct snapshot_page;
-  void take_snapshot(watch_id id);
-  void on_page(watch_id id, const std::shared_ptr<snapshot_page>& page);
-  /// Adds it to the stream.
-  void join(open_watch& watch);
-  /// For those that have joined. Later, while that would keep another one from ever becoming live.
-  void reopen_stream();
-  void hear(watch_id id, std::vector<watch_event> events);
-  void hear_created(watch_id id, revision at);
-  void hear_heartbeat(const etcd::heard_changes& heard);
-  void hear_progress(watch_id id, revision at);
-  void hear_canceled(watch_id id);
-  void become_live(open_watch& watch);
-  /// Opens the stream elsewhere, if it has been silent for too long. @return whether it has.
-  bool leave_silent_stream();
-  void deliver(const open_watch& watch, std::vector<watch_event> events);
-
-  void note_history(const etcd::heard_changes& heartbeats);
-  /// @param events of one watch, by revision.
-  void note_history(const std::vector<watch_event>& events);
-  /// Asks for the first of the unconfirmed changes.
-  void confirm_history();
-  /// Asks which store etcd has, if that is in doubt.
-  void identify();
-  /// @param row what names the store; null: there is none.
-  void compare_identity(const entry* row);
-
+  // A member refers only to members above it.
   const etcd_store_settings settings_;
-  const std::shared_ptr<shared> shared_;
-  std::vector<lane> lanes_;
-  std::size_t open_operations_ = 0;
-  std::map<watch_id, std::shared_ptr<open_watch>> watches_;
-  watch_id next_watch_;
-  timestamp now_{}, heard_{};
-  /// When the stream was last left for its silence, and how often lately; whether it has said anything since.
-  timestamp left_{};
-  unsigned times_left_ = 0;
-  bool has_spoken_ = false;
-  bool is_to_reopen_ = false;
-  /// And no heartbeat has come since. That its watches begin is no sign of life: an etcd without a leader begins them
-  /// too.
-  bool is_reopened_ = false;
-  std::uint64_t ticks_ = 0;
-  bool answers_ = true, is_full_ = false;
-  page_pace pace_;
-  counters counters_;
-  struct {
-    std::optional<std::uint64_t> store{};
-    /// Of all revisions that the stream has told of, and of own writes.
-    revision newest = 0;
-    /// The last of each that this connection has told of; those of earlier ones until etcd has shown that it has them.
-    std::optional<etcd::heard_changes::change> heartbeat{}, put{}, erasure{}, written{};
-    std::vector<etcd::heard_changes::change> unconfirmed{};
-    bool is_doubted = true, is_asked = false, is_set_back = false;
-  } identity_;
+  etcd_session session_;
+  etcd_store_status status_;
+  etcd_history history_;
+  etcd_transactions transactions_{session_, settings_.max_open_operations, history_, status_};
+  etcd_ranges ranges_{session_, status_};
+  etcd_leases leases_{session_, status_};
+  etcd_identity identity_{session_, ranges_, transactions_, history_, settings_.deadline, settings_.on_new_store};
+  etcd_watches watches_{session_, ranges_, identity_, status_.counters, settings_.deadline, settings_.silence_limit};
 };
 
 } // namespace glocal::store
