@@ -23,7 +23,7 @@ locator locator_of(address where) {
 } // namespace
 
 void chain_resolver::on_request(const map_request& message, const map_request::record& about, const asker& who,
-                                    const datagram_view& in, time_point now, effects& out) {
+                                const datagram_view& in, time_point now, effects& out) {
   question asked;
   asked.nonce = message.nonce;
   asked.eid = about.eid;
@@ -44,7 +44,8 @@ void chain_resolver::on_request(const map_request& message, const map_request::r
   if (!flow)
     return counters_.refuse(refusal::unsupported);
   const auto tenant = instance_of(about.eid.eid);
-  if (!limits_.allow_request(in.remote.address, {tenant, ip_prefix::make(flow->destination, flow->destination.bits())}, now))
+  if (!limits_.allow_request(in.remote.address, {tenant, ip_prefix::make(flow->destination, flow->destination.bits())},
+                             now))
     return counters_.refuse(refusal::rate_limited);
   if (pending_.is_half_full())
     return counters_.refuse(refusal::overloaded);
@@ -69,8 +70,8 @@ void chain_resolver::on_flow(question&& asked, const std::optional<store::entry>
   if (!asked.decided)
     return answer(asked, locators_behind(asked, {}), out);
   const auto path = asked.decided->path;
-    out.requests.push_back(
-        {pending_.start(std::move(asked)), 0, {}, {store::get_op{store::table::paths, model::keys::path(path)}}});
+  out.requests.push_back(
+      {pending_.start(std::move(asked)), 0, {}, {store::get_op{store::table::paths, model::keys::path(path)}}});
 }
 
 void chain_resolver::on_path(const question& asked, const model::flow_record& flow,
@@ -101,7 +102,8 @@ void chain_resolver::on_path(const question& asked, const model::flow_record& fl
 
 std::vector<locator> chain_resolver::locators_behind(const question& asked, const std::vector<address>& hops) const {
   const auto& destination = asked.flow.destination;
-  auto out = answers_.answer_for({instance_of(asked.eid.eid), ip_prefix::make(destination, destination.bits())}).record.locators;
+  auto out = answers_.answer_for({instance_of(asked.eid.eid), ip_prefix::make(destination, destination.bits())})
+                 .record.locators;
   if (hops.empty())
     return out;
   // Beyond the last function it is the edge's business where no mapping says more.

@@ -95,13 +95,13 @@ bool map_resolver::answer_simply(const datagram_view& in, time_point now, effect
   write_text(reply.subspan(reply_head_bytes), record);
   if (asked->source)
     smrs_.note({asked->wanted.instance_id, found->prefix}, {asked->itr_rloc, local, *asked->source},
-                     now + std::chrono::minutes{ttl_in(record)});
+               now + std::chrono::minutes{ttl_in(record)});
   ++counters_.map_replies;
   return true;
 }
 
 void map_resolver::on_request(const map_request& message, const datagram_view& in, const encapsulated_message* outer,
-                            time_point now, effects& out) {
+                              time_point now, effects& out) {
   ++counters_.map_requests;
   if (message.smr)
     // We keep no map-cache that could be stale.
@@ -128,7 +128,8 @@ void map_resolver::on_request(const map_request& message, const datagram_view& i
       continue;
     }
     const asker sender{in.remote, in.local};
-    if (record.notify && message.identity && handshake_.subscribe(message, *message.identity, *wanted, who ? *who : sender, now, out))
+    if (record.notify && message.identity &&
+        handshake_.subscribe(message, *message.identity, *wanted, who ? *who : sender, now, out))
       continue;
     if (!who)
       continue;
@@ -168,7 +169,7 @@ void map_resolver::on_request(const map_request& message, const datagram_view& i
 }
 
 std::optional<asker> map_resolver::who_asks(const map_request& message, const datagram_view& in,
-                                                      const encapsulated_message* outer) const {
+                                            const encapsulated_message* outer) const {
   const ip_address* to = nullptr;
   for (const auto& rloc : message.itr_rlocs)
     if (const auto* plain = rloc.get_if<ip_address>(); plain != nullptr && is_reachable(*plain))
@@ -213,7 +214,7 @@ void map_resolver::answer_probe(const map_request& message, const datagram_view&
 }
 
 void map_resolver::forward(const map_request& message, const map_request::record& about, const mapped_eid& to,
-                         const datagram_view& in, const encapsulated_message* outer, effects& out) {
+                           const datagram_view& in, const encapsulated_message* outer, effects& out) {
   const auto known = to.record();
   const auto* etr = best_etr(known, in.local.family);
   if (etr == nullptr)

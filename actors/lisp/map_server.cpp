@@ -32,7 +32,8 @@ void map_server::receive(const datagram_view& in, time_point now, effects& out) 
     return;
   const auto message = decode(in.payload);
   if (!message)
-    return counters_.refuse(message.error().fault == decode_fault::unsupported ? refusal::unsupported : refusal::malformed);
+    return counters_.refuse(message.error().fault == decode_fault::unsupported ? refusal::unsupported
+                                                                               : refusal::malformed);
   if (!ready())
     return counters_.refuse(refusal::not_ready);
   if (const auto* request = std::get_if<map_request>(&*message))
@@ -44,10 +45,12 @@ void map_server::receive(const datagram_view& in, time_point now, effects& out) 
   const auto* outer = std::get_if<encapsulated_message>(&*message);
   if (outer == nullptr)
     // Map-Replies and Map-Notifies answer nothing of ours; Info-Requests want NAT traversal.
-    return counters_.refuse(std::holds_alternative<info_message>(*message) ? refusal::unsupported : refusal::unsolicited);
+    return counters_.refuse(std::holds_alternative<info_message>(*message) ? refusal::unsupported
+                                                                           : refusal::unsolicited);
   const auto inner = decode(outer->message);
   if (!inner)
-    return counters_.refuse(inner.error().fault == decode_fault::unsupported ? refusal::unsupported : refusal::malformed);
+    return counters_.refuse(inner.error().fault == decode_fault::unsupported ? refusal::unsupported
+                                                                             : refusal::malformed);
   if (const auto* request = std::get_if<map_request>(&*inner))
     return resolver_.on_request(*request, in, outer, now, out);
   counters_.refuse(refusal::unsupported);

@@ -17,8 +17,9 @@ void notify_retransmitter::send(notify one, time_point now, effects& out) {
 bool notify_retransmitter::acknowledge(const map_notify_ack& ack, const datagram_view& in) {
   // It has the contents of its Map-Notify (RFC 9301 section 5.7).
   const auto [first, last] = waiting_.equal_range({in.remote.address, ack.nonce});
-  const auto answered = std::find_if(
-      first, last, [&](const auto& each) { return ack.records.empty() || ack.records.front().eid == each.second.about; });
+  const auto answered = std::find_if(first, last, [&](const auto& each) {
+    return ack.records.empty() || ack.records.front().eid == each.second.about;
+  });
   if (answered == last)
     return false;
   if (is_signed_by(*answered->second.of, ack, in.payload)) {

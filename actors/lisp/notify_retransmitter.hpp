@@ -1,6 +1,6 @@
 #pragma once
-// Sends Map-Notifies that nobody asked for, and repeats each until it is acknowledged or has had all its tries (RFC 9301
-// section 5.7).
+// Sends Map-Notifies that nobody asked for, and repeats each until it is acknowledged or has had all its tries (RFC
+// 9301 section 5.7).
 //
 // Soft state of one node. Threading: one owner.
 

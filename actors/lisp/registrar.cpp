@@ -126,7 +126,7 @@ bool registrar::written(std::uint64_t token, const write_result& result, time_po
 }
 
 void registrar::renewed(std::uint64_t token, const expected<void, store::store_error>& result, time_point now,
-                         effects& out) {
+                        effects& out) {
   auto work = take(token);
   if (!work || work->is_superseded)
     return;

@@ -133,7 +133,8 @@ std::optional<refusal> plan_writes(const map_register& message, std::chrono::mil
     const auto* mine = database.find(eid, message.merge, made.registrant);
     if (const auto* known = database.find(eid))
       for (const auto& one : known->from) {
-        if (one.is_of_edge()) return refusal::edge_owned;
+        if (one.is_of_edge())
+          return refusal::edge_owned;
         // Without merging the last word counts, and ends what was merged; who merges ends what was not.
         if (&one != mine && (!message.merge || !one.merge)) {
           made.operations.push_back(

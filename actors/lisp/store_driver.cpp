@@ -51,10 +51,9 @@ void store_driver::write(store_request&& order) {
 
 void store_driver::execute(store_request&& order) {
   const std::string lane{order.operations.empty() ? "" : store::name(table_of(order.operations.front()))};
-  paced_.execute(lane, std::move(order.operations),
-                 [this, token = order.token](const write_result& result) {
-                   step([&](map_server& server, effects& out) { server.written(token, result, now_(), out); });
-                 });
+  paced_.execute(lane, std::move(order.operations), [this, token = order.token](const write_result& result) {
+    step([&](map_server& server, effects& out) { server.written(token, result, now_(), out); });
+  });
 }
 
 } // namespace glocal::lisp

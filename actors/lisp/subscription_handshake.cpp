@@ -74,7 +74,7 @@ bool subscription_handshake::subscribe(const map_request& message, const xtr_ide
 }
 
 std::optional<refusal> subscription_handshake::objection_to(const subscription_claim& claim,
-                                                const model::lisp_subscription& known) const {
+                                                            const model::lisp_subscription& known) const {
   const auto& wanted = claim.what;
   // An older request, repeated by somebody: what it said is long past (RFC 9437 section 7.1).
   if (wanted.nonce <= known.nonce)
@@ -94,14 +94,14 @@ std::optional<refusal> subscription_handshake::objection_to(const subscription_c
 }
 
 void subscription_handshake::on_notify_ack(const map_notify_ack& message, const datagram_view& in, effects& out) {
-    auto claim = claims_.prove(message, in);
-    if (!claim)
-      return counters_.refuse(claim.error());
-    ++counters_.acknowledged;
-    const auto key = claim->key;
-    const auto [at, is_first] = proven_.try_emplace(key);
-    if (is_first || at->second.version != 0 || claim->what.nonce > at->second.claim.what.nonce)
-      at->second = {std::move(*claim), at->second.busy};
+  auto claim = claims_.prove(message, in);
+  if (!claim)
+    return counters_.refuse(claim.error());
+  ++counters_.acknowledged;
+  const auto key = claim->key;
+  const auto [at, is_first] = proven_.try_emplace(key);
+  if (is_first || at->second.version != 0 || claim->what.nonce > at->second.claim.what.nonce)
+    at->second = {std::move(*claim), at->second.busy};
   advance(key, out);
 }
 

@@ -28,15 +28,15 @@ subscription_table::outcome subscription_table::apply(const store::watch_event& 
 
 void subscription_table::erase(const std::string& key) {
   const auto known = rows_.find(key);
-    if (known == rows_.end())
-      return;
-    const instance_prefix about{known->second.what.tenant, known->second.what.eid};
-    auto& keys = by_eid_[about];
-    keys.erase(key);
-    if (keys.empty())
-      by_eid_.erase(about);
-    count_server(known->second.what.server, -1);
-    rows_.erase(known);
+  if (known == rows_.end())
+    return;
+  const instance_prefix about{known->second.what.tenant, known->second.what.eid};
+  auto& keys = by_eid_[about];
+  keys.erase(key);
+  if (keys.empty())
+    by_eid_.erase(about);
+  count_server(known->second.what.server, -1);
+  rows_.erase(known);
 }
 
 void subscription_table::set_server(subscription_state& of, const std::string& server) {

@@ -14,7 +14,8 @@ TEST_CASE("the table of subscriptions finds rows by EID and counts them by serve
   const auto put_bytes = [&](const std::string& key, const std::string& value, store::revision version) {
     return table.apply({store::watch_event::kind::put, {store::table::subscriptions, key, value, version, 0}});
   };
-  const auto put = [&](const std::string& key, std::string_view eid, const std::string& server, store::revision version) {
+  const auto put = [&](const std::string& key, std::string_view eid, const std::string& server,
+                       store::revision version) {
     model::lisp_subscription row;
     row.eid = prefix(eid);
     row.xtr.assign(model::lisp_subscription::xtr_bytes, 'x');

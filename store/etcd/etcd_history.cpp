@@ -38,11 +38,11 @@ void etcd_history::note_transaction(const batch& operations, const std::vector<o
 }
 
 void etcd_history::begin_connection(bool confirms) {
-    for (auto* noted : {&heartbeat_, &put_, &erasure_, &written_}) {
-      auto last = std::exchange(*noted, {});
+  for (auto* noted : {&heartbeat_, &put_, &erasure_, &written_}) {
+    auto last = std::exchange(*noted, {});
     if (last && confirms && unconfirmed_.size() < max_unconfirmed)
-        unconfirmed_.push_back(std::move(*last));
-    }
+      unconfirmed_.push_back(std::move(*last));
+  }
 }
 
 } // namespace glocal::store

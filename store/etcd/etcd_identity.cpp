@@ -55,13 +55,13 @@ void etcd_identity::identify() {
   ranges_.ask({table::placement, std::string{placement_key}, {}, 1, 0}, deadline_,
               [this, heard_of = history_.newest()](const etcd_ranges::outcome& got) {
                 const auto& found = got.found;
-          is_asked_ = false;
-          is_doubted_ |= !found;
-          if (!found)
-            return;
-          is_set_back_ |= store_ && found->at < heard_of;
-          const bool has_row = !found->rows.empty() && found->rows.front().key == placement_key;
-          compare(has_row ? &found->rows.front() : nullptr);
+                is_asked_ = false;
+                is_doubted_ |= !found;
+                if (!found)
+                  return;
+                is_set_back_ |= store_ && found->at < heard_of;
+                const bool has_row = !found->rows.empty() && found->rows.front().key == placement_key;
+                compare(has_row ? &found->rows.front() : nullptr);
               });
 }
 
@@ -105,11 +105,11 @@ void etcd_identity::compare(const entry* row) {
   const compare_and_set_op rename{table::placement, std::string{placement_key}, row_of_a_new_store(),
                                   row != nullptr ? row->version : 0, 0};
   transactions_.execute({rename}, deadline_, false, [this](const auto& results) {
-                    is_asked_ = false;
-                    is_doubted_ = true;
+    is_asked_ = false;
+    is_doubted_ = true;
     if (results && results->front().ok()) // else at the next tick
-                      identify();
-                  });
+      identify();
+  });
 }
 
 } // namespace glocal::store

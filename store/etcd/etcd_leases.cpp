@@ -14,27 +14,27 @@ struct lease_answer {
 std::optional<lease_answer> decode_lease_answer(etcd_session::context& shared, etcd_client::reply got) {
   if (got.status == 200 && !shared.is_ours(etcd::cluster_of(got.body)))
     return std::nullopt;
-    auto fault = got.status == 0 || got.status == 200 ? std::string{} : etcd::fault_of(got.body);
+  auto fault = got.status == 0 || got.status == 200 ? std::string{} : etcd::fault_of(got.body);
   return lease_answer{std::move(got), std::move(fault)};
 }
 
 } // namespace
 
 void etcd_leases::grant(lease_id id, std::chrono::milliseconds ttl, std::chrono::milliseconds within,
-                             store::done_callback done) {
+                        store::done_callback done) {
   const auto lease = session_.space().to_etcd(id);
   if (lease == 0 || ttl < limits::shortest_ttl || ttl > limits::longest_ttl)
     return session_.post([done = std::move(done)] { done(unexpected{store_error::invalid}); });
   const auto deadline = std::chrono::steady_clock::now() + within;
   const auto handle = [this, id, ttl, deadline, done](const lease_answer& answer) {
-              status_.answers = answer.got.status != 0;
-              if (answer.got.status == 200)
-                return done({});
-              if (answer.fault.find(lease_exists_text) == std::string::npos)
-                return done(unexpected{error_of(answer.got)});
+    status_.answers = answer.got.status != 0;
+    if (answer.got.status == 200)
+      return done({});
+    if (answer.fault.find(lease_exists_text) == std::string::npos)
+      return done(unexpected{error_of(answer.got)});
     renew(id, left_until(deadline), [this, id, ttl, deadline, done](expected<void, store_error> renewed) {
-                            // It ended between the two.
-                            if (!renewed && renewed.error() == store_error::no_such_lease)
+      // It ended between the two.
+      if (!renewed && renewed.error() == store_error::no_such_lease)
         return grant(id, ttl, left_until(deadline), done);
       done(renewed);
     });
@@ -68,13 +68,13 @@ void etcd_leases::renew(lease_id id, std::chrono::milliseconds within, store::do
 
 void etcd_leases::revoke(lease_id id, std::chrono::milliseconds within, store::done_callback done) {
   ++status_.counters.calls;
-  session_.ask("/v3/lease/revoke", etcd::lease_request(session_.space().to_etcd(id)), within, false, decode_lease_answer,
-            [this, done = std::move(done)](const lease_answer& answer) {
-              status_.answers = answer.got.status != 0;
-              if (answer.got.status == 200 || answer.got.status == 404)
-                return done({});
-              done(unexpected{error_of(answer.got)});
-            });
+  session_.ask("/v3/lease/revoke", etcd::lease_request(session_.space().to_etcd(id)), within, false,
+               decode_lease_answer, [this, done = std::move(done)](const lease_answer& answer) {
+                 status_.answers = answer.got.status != 0;
+                 if (answer.got.status == 200 || answer.got.status == 404)
+                   return done({});
+                 done(unexpected{error_of(answer.got)});
+               });
 }
 
 } // namespace glocal::store

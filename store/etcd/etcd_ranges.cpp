@@ -17,27 +17,28 @@ std::size_t rows_for_a_mebibyte(std::size_t rows, std::size_t bytes) noexcept {
 void etcd_ranges::ask(const etcd::range_of_rows& what, std::chrono::milliseconds within,
                       std::function<void(outcome)> done) {
   const auto begun = std::chrono::steady_clock::now();
-  const auto decode = [what, begun](etcd_session::context& shared, const etcd_client::reply& got) -> std::optional<outcome> {
+  const auto decode = [what, begun](etcd_session::context& shared,
+                                    const etcd_client::reply& got) -> std::optional<outcome> {
     outcome out;
-                out.asked = what.limit;
-                out.took = std::chrono::steady_clock::now() - begun;
-                if (got.status == 200) {
+    out.asked = what.limit;
+    out.took = std::chrono::steady_clock::now() - begun;
+    if (got.status == 200) {
       auto found = etcd::decode_range(got.body, shared.space, what);
       if (!found || !shared.is_ours(found->cluster))
         return std::nullopt;
-                  out.found = std::move(found->value);
-                } else {
-                  out.why = error_of(got);
-                  out.is_too_large = got.status == etcd_client::too_large;
-                  out.is_refused = got.status >= 400 && !out.is_too_large;
-                }
+      out.found = std::move(found->value);
+    } else {
+      out.why = error_of(got);
+      out.is_too_large = got.status == etcd_client::too_large;
+      out.is_refused = got.status >= 400 && !out.is_too_large;
+    }
     return out;
   };
   session_.ask("/v3/kv/range", etcd::range_request(session_.space(), what), within, false, decode, std::move(done));
 }
 
 void etcd_ranges::note(const outcome& got) {
-          status_.answers = got.found || got.is_refused || got.is_too_large;
+  status_.answers = got.found || got.is_refused || got.is_too_large;
   if (got.found)
     pace_.answered(got.found->rows.size(), got.took);
   else if (got.why == store_error::timeout)
@@ -59,7 +60,7 @@ struct etcd_ranges::running_scan {
 };
 
 void etcd_ranges::scan(table from, std::string prefix, std::size_t limit, const std::string& continuation,
-                      std::chrono::milliseconds within, store::page_callback done) {
+                       std::chrono::milliseconds within, store::page_callback done) {
   const auto at = decode_position(continuation);
   if (!at || at->slot != 0)
     return session_.post([done = std::move(done)] { done(unexpected{store_error::invalid}); });
@@ -84,34 +85,34 @@ void etcd_ranges::add_to_page(const std::shared_ptr<running_scan>& scan, outcome
     fault ? scan->done(unexpected{*fault}) : scan->done(std::move(scan->page));
   };
   note(got);
-          if (got.is_too_large && scan->range > 1) {
-            scan->range = std::max<std::size_t>(scan->range / 4, 1);
-            return scan_on(scan);
-          }
-          if (!got.found) // the page's revision may have been compacted meanwhile
-            return end(got.is_refused && scan->next.at != 0 ? store_error::unavailable : got.why);
-          if (scan->next.at == 0) // a page is of one moment
-            scan->next.at = got.found->at;
-          std::size_t bytes = 0;
-          bool more = got.found->more;
-          for (auto& row : got.found->rows) {
-            bytes += payload_bytes(row);
-            if (scan->bytes + bytes > limits::scan_page_bytes && !scan->page.entries.empty()) {
-              more = true;
-              scan->limit = scan->page.entries.size();
-              break;
-            }
-            scan->next.after = row.key;
-            scan->page.entries.push_back(std::move(row));
-          }
-          scan->bytes += bytes;
-          if (more && scan->page.entries.size() < scan->limit && std::chrono::steady_clock::now() < scan->half_time) {
-            scan->range = rows_for_a_mebibyte(got.found->rows.size(), bytes);
-            return scan_on(scan);
-          }
-          if (more)
-            scan->page.continuation = encode_position({0, scan->next.after});
-          end(std::nullopt);
+  if (got.is_too_large && scan->range > 1) {
+    scan->range = std::max<std::size_t>(scan->range / 4, 1);
+    return scan_on(scan);
+  }
+  if (!got.found) // the page's revision may have been compacted meanwhile
+    return end(got.is_refused && scan->next.at != 0 ? store_error::unavailable : got.why);
+  if (scan->next.at == 0) // a page is of one moment
+    scan->next.at = got.found->at;
+  std::size_t bytes = 0;
+  bool more = got.found->more;
+  for (auto& row : got.found->rows) {
+    bytes += payload_bytes(row);
+    if (scan->bytes + bytes > limits::scan_page_bytes && !scan->page.entries.empty()) {
+      more = true;
+      scan->limit = scan->page.entries.size();
+      break;
+    }
+    scan->next.after = row.key;
+    scan->page.entries.push_back(std::move(row));
+  }
+  scan->bytes += bytes;
+  if (more && scan->page.entries.size() < scan->limit && std::chrono::steady_clock::now() < scan->half_time) {
+    scan->range = rows_for_a_mebibyte(got.found->rows.size(), bytes);
+    return scan_on(scan);
+  }
+  if (more)
+    scan->page.continuation = encode_position({0, scan->next.after});
+  end(std::nullopt);
 }
 
 } // namespace glocal::store

@@ -1,7 +1,7 @@
 #pragma once
 // How the parts of an etcd_store reach their etcd. An answer is decoded on the client's thread and handled in the
-// owner's context, but only while the session exists. A handler may therefore capture a part that ends with the session;
-// a decoder may not.
+// owner's context, but only while the session exists. A handler may therefore capture a part that ends with the
+// session; a decoder may not.
 //
 // Threading: the owner's, except for `context`.
 

@@ -51,12 +51,14 @@ struct etcd_transactions::flight {
   revision at = 0;
 };
 
-void etcd_transactions::execute(batch operations, std::chrono::milliseconds within, bool at_most_once, store::batch_callback done) {
+void etcd_transactions::execute(batch operations, std::chrono::milliseconds within, bool at_most_once,
+                                store::batch_callback done) {
   auto fault = check(operations);
   if (!fault && open_operations_ + operations.size() > max_open_operations_)
     fault = store_error::overloaded;
   if (fault || operations.empty())
-    return session_.post([fault, done = std::move(done)] { fault ? done(unexpected{*fault}) : done(std::vector<op_result>{}); });
+    return session_.post(
+        [fault, done = std::move(done)] { fault ? done(unexpected{*fault}) : done(std::vector<op_result>{}); });
   const auto owner = std::make_shared<call>();
   owner->done = std::move(done);
   owner->open = operations.size();
@@ -86,7 +88,8 @@ void etcd_transactions::pump(std::size_t lane) {
   next->was_full = status_.is_full;
   const auto within = left_until(next->first_deadline);
   const bool once = next->items.front().at_most_once && !std::ranges::all_of(next->operations, is_get);
-  const auto decode = [next](etcd_session::context& shared, etcd_client::reply got) -> std::optional<std::shared_ptr<flight>> {
+  const auto decode = [next](etcd_session::context& shared,
+                             etcd_client::reply got) -> std::optional<std::shared_ptr<flight>> {
     if (got.status == 200) {
       auto results = etcd::decode_txn(got.body, shared.space, next->operations, &next->at);
       if (!results || !shared.is_ours(results->cluster))
@@ -204,11 +207,11 @@ void etcd_transactions::fail_late() {
   const auto now = std::chrono::steady_clock::now();
   for (auto& lane : lanes_)
     std::erase_if(lane.queue, [&](item& one) {
-    const bool is_late = one.owner->deadline <= now;
-    if (is_late)
-      late.push_back(std::move(one));
-    return is_late;
-  });
+      const bool is_late = one.owner->deadline <= now;
+      if (is_late)
+        late.push_back(std::move(one));
+      return is_late;
+    });
   for (const auto& one : late)
     fail(one, store_error::unavailable);
 }

@@ -36,8 +36,8 @@ public:
   [[nodiscard]] std::size_t open_operations() const noexcept { return open_operations_; }
 
 private:
-/// Transactions under way at once: enough to fill etcd's own batches.
-constexpr std::size_t lane_count = 4;
+  /// Transactions under way at once: enough to fill etcd's own batches.
+  constexpr std::size_t lane_count = 4;
 
   struct call;
   struct flight;

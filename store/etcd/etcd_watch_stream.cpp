@@ -24,15 +24,15 @@ public:
 
   /// @return what the new connection asks for.
   [[nodiscard]] std::string begin_connection(const etcd::row_space& space) {
-        std::vector<etcd::watched_rows> all;
+    std::vector<etcd::watched_rows> all;
     const std::lock_guard lock{mutex_};
-        awaited_.clear();
-        heartbeats_ = 0;
-        for (const auto& [id, watched] : joined_) {
-          all.push_back(watched);
-          awaited_.insert(id);
-        }
-        return etcd::watch_requests(space, all);
+    awaited_.clear();
+    heartbeats_ = 0;
+    for (const auto& [id, watched] : joined_) {
+      all.push_back(watched);
+      awaited_.insert(id);
+    }
+    return etcd::watch_requests(space, all);
   }
 
   /// @return whether the connection is worth keeping.
@@ -48,28 +48,29 @@ public:
     const bool is_progress = what.changes.empty() && !what.created && !what.canceled;
     std::vector<watch_event> events;
     const std::lock_guard lock{mutex_};
-      const auto watched = joined_.find(what.id);
-      if (watched == joined_.end())
+    const auto watched = joined_.find(what.id);
+    if (watched == joined_.end())
       return std::nullopt;
-      // The rest of a revision that comes in fragments is told with it again, if the stream breaks off between.
-      if (!what.changes.empty())
-        watched->second.from = what.changes.back().at + (what.fragment ? 0 : 1);
-      else if (is_progress)
-        watched->second.from = std::max(watched->second.from, what.at + 1);
-      for (auto& change : what.changes)
-        if (auto event = etcd::event_of(std::move(change), space, watched->second))
-          events.push_back(std::move(*event));
-      if (what.created)
-        awaited_.erase(what.id);
-      if (what.canceled)
-        joined_.erase(watched);
+    // The rest of a revision that comes in fragments is told with it again, if the stream breaks off between.
+    if (!what.changes.empty())
+      watched->second.from = what.changes.back().at + (what.fragment ? 0 : 1);
+    else if (is_progress)
+      watched->second.from = std::max(watched->second.from, what.at + 1);
+    for (auto& change : what.changes)
+      if (auto event = etcd::event_of(std::move(change), space, watched->second))
+        events.push_back(std::move(*event));
+    if (what.created)
+      awaited_.erase(what.id);
+    if (what.canceled)
+      joined_.erase(watched);
     const auto said = what.canceled ? canceled : what.created ? created : is_progress ? progress : changes;
     return update{what.id, said, what.at, std::move(events)};
   }
 
 private:
-/// A stream that has brought so many and has not begun all its watches never will: the gateway begins to answer the
-/// first of a body's requests, and what it has not read of the body by then may be lost to it (net/http of Go says so).
+  /// A stream that has brought so many and has not begun all its watches never will: the gateway begins to answer the
+  /// first of a body's requests, and what it has not read of the body by then may be lost to it (net/http of Go says
+  /// so).
   static constexpr std::size_t heartbeats_to_begin = 4;
 
   std::mutex mutex_;
@@ -111,7 +112,9 @@ void etcd_watch_stream::open() {
       shared->post([this, told = std::move(*followed)]() mutable { hear(std::move(told)); });
     return true;
   };
-  const auto body = [shared = session_.shared(), watches = positions_] { return watches->begin_connection(shared->space); };
+  const auto body = [shared = session_.shared(), watches = positions_] {
+    return watches->begin_connection(shared->space);
+  };
   stream_ = session_.client().stream("/v3/watch", body, on_line);
 }
 

@@ -65,7 +65,8 @@ etcd_watches::etcd_watches(etcd_session& session, etcd_ranges& ranges, etcd_iden
                            etcd_store_counters& counters, std::chrono::milliseconds deadline,
                            std::chrono::milliseconds silence_limit)
     : ranges_{ranges}, identity_{identity}, counters_{counters}, deadline_{deadline},
-      stream_{session, silence_limit,
+      stream_{session,
+              silence_limit,
               {[this](const etcd::heard_changes& heard) { hear_heartbeat(heard); },
                [this](etcd_watch_stream::update heard) { hear(std::move(heard)); }}} {}
 
@@ -107,58 +108,59 @@ void etcd_watches::take_snapshot(watch_id id) {
 
 void etcd_watches::ask_for_page(watch_id id, const std::shared_ptr<snapshot>& taken) {
   watches_.at(id)->state = open_watch::phase::snapshot;
-  ranges_.ask(taken->next, deadline_, [this, id, taken](etcd_ranges::outcome got) { on_page(id, taken, std::move(got)); });
+  ranges_.ask(taken->next, deadline_,
+              [this, id, taken](etcd_ranges::outcome got) { on_page(id, taken, std::move(got)); });
 }
 
 void etcd_watches::on_page(watch_id id, const std::shared_ptr<snapshot>& taken, etcd_ranges::outcome got) {
-          const auto at = watches_.find(id);
-          if (at == watches_.end())
-            return;
-          auto& watch = *at->second;
+  const auto at = watches_.find(id);
+  if (at == watches_.end())
+    return;
+  auto& watch = *at->second;
   ranges_.note(got);
-          if (got.is_too_large && taken->next.limit > 1) {
-            taken->next.limit = std::max<std::size_t>(taken->next.limit / 4, 1);
-            return ask_for_page(id, taken);
-          }
-          if (!got.found) { // also when its revision was compacted before it was whole: from the beginning
-            watch.state = open_watch::phase::snapshot_due;
-            return;
-          }
-          taken->next.at = taken->next.at == 0 ? got.found->at : taken->next.at;
-          std::vector<watch_event> events;
-          std::size_t bytes = 0;
-          for (auto& row : got.found->rows) {
-            bytes += payload_bytes(row);
-            taken->next.after = row.key;
-            taken->named.emplace(row.key, row.version);
-            auto& told = watch.known[row.key];
-            if (std::exchange(told, row.version) == row.version)
-              continue;
-            const auto version = row.version;
-            events.push_back({watch_event::kind::put, std::move(row), 0, version});
-          }
-          deliver(watch, std::move(events));
-          if (!watches_.contains(id)) // it ended itself
-            return;
-          if (got.found->more) {
-            taken->next.limit = ranges_.next_limit(got.found->rows.size(), bytes);
-            return ask_for_page(id, taken);
-          }
-          // Of an earlier snapshot, or told since.
-          std::vector<watch_event> gone;
-          for (auto known = watch.known.begin(); known != watch.known.end();) {
-            if (taken->named.contains(known->first)) {
-              ++known;
-              continue;
-            }
-            gone.push_back({watch_event::kind::erase, {watch.of, known->first, {}, taken->next.at, 0}, 0, taken->next.at});
-            known = watch.known.erase(known);
-          }
-          deliver(watch, std::move(gone));
-          if (!watches_.contains(id))
-            return;
-          watch.from = taken->next.at + 1;
-          join(watch);
+  if (got.is_too_large && taken->next.limit > 1) {
+    taken->next.limit = std::max<std::size_t>(taken->next.limit / 4, 1);
+    return ask_for_page(id, taken);
+  }
+  if (!got.found) { // also when its revision was compacted before it was whole: from the beginning
+    watch.state = open_watch::phase::snapshot_due;
+    return;
+  }
+  taken->next.at = taken->next.at == 0 ? got.found->at : taken->next.at;
+  std::vector<watch_event> events;
+  std::size_t bytes = 0;
+  for (auto& row : got.found->rows) {
+    bytes += payload_bytes(row);
+    taken->next.after = row.key;
+    taken->named.emplace(row.key, row.version);
+    auto& told = watch.known[row.key];
+    if (std::exchange(told, row.version) == row.version)
+      continue;
+    const auto version = row.version;
+    events.push_back({watch_event::kind::put, std::move(row), 0, version});
+  }
+  deliver(watch, std::move(events));
+  if (!watches_.contains(id)) // it ended itself
+    return;
+  if (got.found->more) {
+    taken->next.limit = ranges_.next_limit(got.found->rows.size(), bytes);
+    return ask_for_page(id, taken);
+  }
+  // Of an earlier snapshot, or told since.
+  std::vector<watch_event> gone;
+  for (auto known = watch.known.begin(); known != watch.known.end();) {
+    if (taken->named.contains(known->first)) {
+      ++known;
+      continue;
+    }
+    gone.push_back({watch_event::kind::erase, {watch.of, known->first, {}, taken->next.at, 0}, 0, taken->next.at});
+    known = watch.known.erase(known);
+  }
+  deliver(watch, std::move(gone));
+  if (!watches_.contains(id))
+    return;
+  watch.from = taken->next.at + 1;
+  join(watch);
 }
 
 void etcd_watches::join(open_watch& watch) {
@@ -227,7 +229,7 @@ void etcd_watches::hear_heartbeat(const etcd::heard_changes& heard) {
   // One that began with a backlog is told of it by another part of etcd, within some tenths of a second: whole ticks.
   std::vector<watch_id> ready;
   for (const auto& [id, watch] : watches_)
-           if (watch->live_at && at >= *watch->live_at && ticks_ >= watch->begun_at_tick + ticks_to_live)
+    if (watch->live_at && at >= *watch->live_at && ticks_ >= watch->begun_at_tick + ticks_to_live)
       ready.push_back(id);
   for (const auto id : ready)
     if (const auto watch = watches_.find(id); watch != watches_.end())

@@ -1,0 +1,169 @@
+#include "actors/mano/lifecycle_runner.hpp"
+
+#include "base/events.hpp"
+#include "base/log.hpp"
+
+namespace glocal::mano {
+
+using model::instance_phase;
+
+namespace {
+
+/// One that has worked for so long is healed.
+constexpr std::chrono::seconds healed_after{30};
+
+} // namespace
+
+void lifecycle_runner::advance(known_instance& instance) {
+  if (instance.is_busy || now_() < instance.next_try)
+    return;
+  if (const auto* known = reports_.find(instance.row.name);
+      known != nullptr && !known->unwell_since && now_() - instance.changed_at >= healed_after)
+    instance.heals = 0;
+  if (edges_.is_removed(instance.row.node) && reports_.find(instance.row.name) == nullptr &&
+      instance.row.phase != instance_phase::ending)
+    return give_up(instance);
+  const auto* vnf_class = classes_.find(instance.row.vnf_class);
+  // An edge that is away confirms nothing, and need not for what is to go from it.
+  const bool is_evacuated = edges_.is_away(instance.row.node) &&
+                            (!instance.row.next_node.empty() || instance.row.phase == instance_phase::draining);
+  if (!instance.is_confirmed && instance.row.phase != instance_phase::starting && !is_leaving(instance.row) &&
+      !is_evacuated && vnf_class != nullptr) {
+    instance.is_busy = true;
+    return start_at(instance.row.node, instance.row, {},
+                    [this, name = instance.row.name](const model::lifecycle_reply& reply) {
+                      if (reply.done)
+                        instances_.confirm(name);
+                      instances_.settle(name, reply.failure);
+                    });
+  }
+  auto view = assessor_.view_of(instance);
+  view.is_quiet = view.is_quiet && !census_.holds_back(instance);
+  auto next = next_step(instance.row, view, vnf_class);
+  if (!next)
+    return;
+  if (view.is_dead && next->what == step::order::stop && next->then)
+    next->then->last_error =
+        "it was made anew: " + reports_.find(instance.row.name)->status.problem.substr(0, most_error_bytes);
+  if (next->what == step::order::stop) {
+    instance.heals += instance.row.phase == instance_phase::running ? 1 : 0;
+    // It may be carried out and never be written down, and no monitor is left to say that the instance is gone.
+    instance.is_confirmed = false;
+  }
+  instance.is_busy = true;
+  carry_out(instance, *next);
+}
+
+/// Of an edge that will not come back. Only an operator ends one that an operator has named.
+void lifecycle_runner::give_up(known_instance& instance) {
+  auto row = instance.row;
+  if (!row.is_scaled)
+    return instances_.settle(row.name, "its edge " + row.node +
+                                           " is not in the cluster file; remove the instance with: glocal vnf end " +
+                                           row.name);
+  row.phase = instance_phase::ending;
+  writer_.change(instance, std::move(row));
+}
+
+void lifecycle_runner::carry_out(const known_instance& instance, const step& next) {
+  const auto name = instance.row.name;
+  const auto version = instance.version;
+  const bool is_start = next.what == step::order::start;
+  const auto then_write = [this, name, version, is_start, then = next.then](const model::lifecycle_reply& reply) {
+    if (!reply.done)
+      return instances_.settle(name, reply.failure);
+    auto row = then;
+    if (is_start) {
+      row->rloc = reply.done->rloc;
+      instances_.confirm(name);
+    }
+    writer_.write(name, version, std::move(row));
+  };
+  switch (next.what) {
+  case step::order::none: return writer_.write(name, version, next.then);
+  case step::order::start: return start_at(next.node, *next.then, {}, then_write);
+  case step::order::move: return move(instance, *next.then);
+  case step::order::stop:
+  case step::order::retire: {
+    // A node that is no longer of the cluster has nothing left.
+    if (edges_.is_removed(next.node))
+      return then_write({instance.row, {}});
+    const auto* known = reports_.find(name);
+    const bool at_once =
+        next.what == step::order::stop && ((known != nullptr && known->unwell_since) || assessor_.is_overdue(instance));
+    const auto generation = next.what == step::order::retire ? instance.row.generation - 1 : instance.row.generation;
+    const bool is_made_anew = next.what == step::order::stop && next.then;
+    return commands_.send(next.node, model::terminate_request{name, generation, !at_once, is_made_anew}, then_write);
+  }
+  }
+}
+
+/// The new place has it before anybody is told. State goes there in rounds, as in a live migration (Clark et al., NSDI
+/// 2005): all of it before the first packet, what changed while the instance was made, and what changed until the last
+/// edge knew.
+void lifecycle_runner::move(const known_instance& instance, const model::vnf_instance& moved) {
+  const auto name = instance.row.name, from = instance.row.node;
+  const auto version = instance.version;
+  const auto* vnf_class = classes_.find(instance.row.vnf_class);
+  const auto transfer =
+      vnf_class == nullptr || assessor_.is_lost(instance) ? model::state_transfer{} : vnf_class->transfer;
+  const auto start = [this, name, from, version, transfer, next = moved](const model::lifecycle_reply& taken) {
+    start_at(next.node, next, taken, [=, this](const model::lifecycle_reply& reply) {
+      if (!reply.done)
+        return instances_.settle(name, "at " + next.node + ": " + reply.failure);
+      auto row = next;
+      row.rloc = reply.done->rloc;
+      if (reply.done->recipe != 0) // an earlier attempt may have made it
+        row.recipe = reply.done->recipe;
+      log_event(event_kind::change, spdlog::level::info, fmt::format("instance {} moves to {}", name, row.node));
+      if (transfer.take.empty())
+        return writer_.write(name, version, row);
+      carry_state(name, from, row.node, transfer, [=, this](const std::string& problem) {
+        if (!problem.empty())
+          return instances_.settle(name, problem);
+        writer_.write(name, version, row);
+        carry_state(name, from, row.node, transfer, [this, name](const std::string& rest) {
+          if (!rest.empty())
+            note_error_(name + ": the final state transfer failed: " + rest);
+        });
+      });
+    });
+  };
+  if (transfer.take.empty())
+    return start({});
+  commands_.send(
+      from, model::state_request{name, transfer.take, {}}, [this, name, start](const model::lifecycle_reply& taken) {
+        taken.output ? start(taken) : instances_.settle(name, "its state can't be exported: " + taken.failure);
+      });
+}
+
+void lifecycle_runner::carry_state(const std::string& name, const std::string& from, const std::string& to,
+                                   const model::state_transfer& transfer,
+                                   std::function<void(const std::string&)> done) {
+  commands_.send(from, model::state_request{name, transfer.take, {}},
+                 [this, name, to, give = transfer.give, done = std::move(done)](const model::lifecycle_reply& taken) {
+                   if (!taken.output)
+                     return done("its state can't be exported: " + taken.failure);
+                   commands_.send(to, model::state_request{name, give, *taken.output},
+                                  [done](const model::lifecycle_reply& given) {
+                                    done(given.output ? "" : "its state can't be imported: " + given.failure);
+                                  });
+                 });
+}
+
+void lifecycle_runner::start_at(const std::string& node, const model::vnf_instance& instance,
+                                const model::lifecycle_reply& taken, const edge_commands::reply_callback& done) {
+  const model::vnf_class* vnf_class = classes_.find(instance.vnf_class);
+  if (vnf_class == nullptr)
+    return done({std::nullopt, "class " + instance.vnf_class + " is not in the catalogue"});
+  commands_.send(node, model::instantiate_request{instance, *vnf_class, taken.output.value_or(""), taken.tags},
+                 [this, name = instance.name, done](const model::lifecycle_reply& reply) {
+                   done(reply);
+                   if (reply.has_failed_to_start)
+                     writer_.note_failed_start(name, reply.failure);
+                   else if (auto* known = instances_.find(name); reply.done && known != nullptr)
+                     known->failed_starts = 0;
+                 });
+}
+
+} // namespace glocal::mano
