@@ -6,6 +6,7 @@ glocal_library(glocal_actors_mano
 target_precompile_headers(glocal_actors_mano REUSE_FROM glocal_caf_pch)
 set_target_properties(glocal_actors_mano PROPERTIES UNITY_BUILD_BATCH_SIZE ${glocal_large_batch}) # CAF's headers are read once
 glocal_test(mano_test
-  SOURCES instance_table_test.cpp lifecycle_test.cpp mano_actor_test.cpp mano_orders_test.cpp mano_scale_test.cpp move_requests_test.cpp
+  SOURCES edge_commands_test.cpp instance_table_test.cpp lifecycle_test.cpp mano_actor_test.cpp mano_orders_test.cpp mano_scale_test.cpp
+          move_requests_test.cpp
   LINKS glocal_actors_mano)
 target_precompile_headers(mano_test REUSE_FROM glocal_caf_pch)

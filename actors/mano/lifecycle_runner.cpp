@@ -6,6 +6,7 @@
 namespace glocal::mano {
 
 using model::instance_phase;
+using delivery = edge_commands::delivery;
 
 namespace {
 
@@ -93,7 +94,8 @@ void lifecycle_runner::carry_out(const known_instance& instance, const step& nex
         next.what == step::order::stop && ((known != nullptr && known->unwell_since) || assessor_.is_overdue(instance));
     const auto generation = next.what == step::order::retire ? instance.row.generation - 1 : instance.row.generation;
     const bool is_made_anew = next.what == step::order::stop && next.then;
-    return commands_.send(next.node, model::terminate_request{name, generation, !at_once, is_made_anew}, then_write);
+    return commands_.send(next.node, model::terminate_request{name, generation, !at_once, is_made_anew},
+                          delivery::repeated, then_write);
   }
   }
 }
@@ -118,11 +120,11 @@ void lifecycle_runner::move(const known_instance& instance, const model::vnf_ins
       log_event(event_kind::change, spdlog::level::info, fmt::format("instance {} moves to {}", name, row.node));
       if (transfer.take.empty())
         return writer_.write(name, version, row);
-      carry_state(name, from, row.node, transfer, [=, this](const std::string& problem) {
+      carry_state(name, from, row.node, transfer, delivery::repeated, [=, this](const std::string& problem) {
         if (!problem.empty())
           return instances_.settle(name, problem);
         writer_.write(name, version, row);
-        carry_state(name, from, row.node, transfer, [this, name](const std::string& rest) {
+        carry_state(name, from, row.node, transfer, delivery::once, [this, name](const std::string& rest) {
           if (!rest.empty())
             note_error_(name + ": the final state transfer failed: " + rest);
         });
@@ -131,24 +133,26 @@ void lifecycle_runner::move(const known_instance& instance, const model::vnf_ins
   };
   if (transfer.take.empty())
     return start({});
-  commands_.send(
-      from, model::state_request{name, transfer.take, {}}, [this, name, start](const model::lifecycle_reply& taken) {
-        taken.output ? start(taken) : instances_.settle(name, "its state can't be exported: " + taken.failure);
-      });
+  commands_.send(from, model::state_request{name, transfer.take, {}}, delivery::repeated,
+                 [this, name, start](const model::lifecycle_reply& taken) {
+                   taken.output ? start(taken)
+                                : instances_.settle(name, "its state can't be exported: " + taken.failure);
+                 });
 }
 
 void lifecycle_runner::carry_state(const std::string& name, const std::string& from, const std::string& to,
-                                   const model::state_transfer& transfer,
+                                   const model::state_transfer& transfer, delivery how,
                                    std::function<void(const std::string&)> done) {
-  commands_.send(from, model::state_request{name, transfer.take, {}},
-                 [this, name, to, give = transfer.give, done = std::move(done)](const model::lifecycle_reply& taken) {
-                   if (!taken.output)
-                     return done("its state can't be exported: " + taken.failure);
-                   commands_.send(to, model::state_request{name, give, *taken.output},
-                                  [done](const model::lifecycle_reply& given) {
-                                    done(given.output ? "" : "its state can't be imported: " + given.failure);
-                                  });
-                 });
+  commands_.send(
+      from, model::state_request{name, transfer.take, {}}, how,
+      [this, name, to, how, give = transfer.give, done = std::move(done)](const model::lifecycle_reply& taken) {
+        if (!taken.output)
+          return done("its state can't be exported: " + taken.failure);
+        commands_.send(to, model::state_request{name, give, *taken.output}, how,
+                       [done](const model::lifecycle_reply& given) {
+                         done(given.output ? "" : "its state can't be imported: " + given.failure);
+                       });
+      });
 }
 
 void lifecycle_runner::start_at(const std::string& node, const model::vnf_instance& instance,

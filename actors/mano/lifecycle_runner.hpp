@@ -31,7 +31,8 @@ private:
   void move(const known_instance& instance, const model::vnf_instance& moved);
   /// @param done gets what went wrong; empty: nothing.
   void carry_state(const std::string& name, const std::string& from, const std::string& to,
-                   const model::state_transfer& transfer, std::function<void(const std::string&)> done);
+                   const model::state_transfer& transfer, edge_commands::delivery how,
+                   std::function<void(const std::string&)> done);
   /// @param taken where it was before, if it moves with its state.
   void start_at(const std::string& node, const model::vnf_instance& instance, const model::lifecycle_reply& taken,
                 const edge_commands::reply_callback& done);

@@ -45,6 +45,7 @@ caf::behavior mano_actor::make_behavior() {
   return caf::message_handler{
       [this](runtime::tick_atom) {
         delayed_send(this, settings_.period, runtime::tick_atom_v);
+        commands_.repeat();
         look();
       },
       [this](runtime::wake_atom) {
@@ -127,7 +128,7 @@ void mano_actor::follow_instance(const watch_event& event) {
     return;
   if (election_.is_held())
     for (const auto& [node, command] : *strays)
-      commands_.send(node, command, [](const auto&) {});
+      commands_.send(node, command, mano::edge_commands::delivery::once, [](const auto&) {});
   wake();
 }
 

@@ -76,7 +76,7 @@ private:
   // What it does.
   mano::catalogue_seeder seeder_{settings_, store_, catalogue_, note_error_};
   mano::instance_writer writer_{store_, instances_, now_};
-  mano::edge_commands commands_{*this, transport_, edges_};
+  mano::edge_commands commands_{*this, transport_, edges_, instances_, [this] { return election_.is_held(); }};
   mano::flow_census census_{*this,      transport_,  settings_.report_patience, classes_, edges_,
                             instances_, note_error_, [this] { wake(); }};
   mano::lifecycle_runner runner_{classes_, reports_,  edges_,  instances_, assessor_,
