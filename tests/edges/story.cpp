@@ -224,6 +224,7 @@ void story::excuse() {
         it.tuple.protocol == ip_protocol::tcp && !has_three_tuples() ? flow.established_timeout : flow.idle_timeout;
     const bool fails_open = users.services.at(it.service).front().on_store_loss == model::fallback::pass;
     it.may_pass |= is_out(rules_of(it.service)) || (fails_open && is_out(rows));
+    it.is_unknown_in_store |= it.is_unknown_at_server && is_out(rows);
     if (it.roamed && it.answered > *it.roamed + 1s && !is_out(rows))
       it.roamed.reset();
     if (forgets_flows() || cluster.now() - it.answered > timeout - 1s || (it.roamed && is_out(rows)) ||
@@ -422,19 +423,24 @@ void story::stop_edge() {
   cluster.kill(edge);
   put_out(edge);
   put_out(rows);
-  if (is_cold) {
-    cluster.lose_flow_file(edge);
-    put_out(flows_of(edge));
-  }
+  if (is_cold)
+    lose_flows(edge);
+}
+
+void story::lose_flows(const std::string& edge) {
+  cluster.lose_flow_file(edge);
+  for (auto& it : users.connections)
+    it.is_unknown_at_server |= users.hosts[it.server].edge == edge;
+  put_out(flows_of(edge));
 }
 
 void story::reboot_edge() {
   const auto& edge = any(dice_, all_edges);
   tell("{} is down, and has lost its flows and functions", edge);
   cluster.kill(edge);
-  cluster.lose_flow_file(edge);
+  lose_flows(edge);
   auto& running = cluster.machines.at(edge).functions->running;
-  for (const auto& what : {edge, rows, flows_of(edge)})
+  for (const auto& what : {edge, rows})
     put_out(what);
   for (const auto& [name, function] : std::exchange(running, {}))
     put_out(name);

@@ -42,6 +42,8 @@ private:
   /// Until all is mended.
   void put_out(const std::string& what);
   [[nodiscard]] bool is_out(const std::string& what) const;
+  /// REQUIRES: the edge is down.
+  void lose_flows(const std::string& edge);
   void give_chain(model::service& to);
   /// Of a class whose instances are drained to move: another one takes flows, and is not to move.
   [[nodiscard]] bool is_spare(const std::string& instance);

@@ -100,6 +100,7 @@ std::size_t traffic::lost() const {
 void traffic::send(packet what) {
   const auto& of = connections[what.connection];
   const auto first = packets_.size();
+  what.was_unknown_in_store = of.is_unknown_in_store;
   if (of.is_in_pieces && what.is == form::whole) {
     what.is = form::first_piece;
     packets_.push_back(what);
@@ -249,12 +250,26 @@ void traffic::note(const packet& about, const std::string& wrong) {
                                to_string(it.tuple), hosts[it.client].tenant, wrong));
 }
 
+bool traffic::may_be_stateless(const connection& it) const {
+  const auto is_stateful = [&](const std::string& name) {
+    return std::ranges::find(cluster->config.vnf_classes, name, &model::vnf_class::name)->stateful;
+  };
+  return std::ranges::any_of(services.at(it.service),
+                             [&](const auto& service) { return std::ranges::none_of(service.chain, is_stateful); });
+}
+
 void traffic::judge(packet& arrived) {
   auto& it = connections[arrived.connection];
   if (std::exchange(arrived.has_arrived, true))
     note(arrived, "came twice");
   if (!arrived.is_of_client)
     std::ranges::reverse(arrived.crossed);
+  else if (arrived.is != form::error) // which makes no entry
+    it.is_unknown_at_server = it.is_unknown_in_store = false;
+  // docs/cluster-file.md, "Replies": one without an entry and a row passes if the service has no stateful class.
+  const bool may_have_passed = !arrived.is_of_client && arrived.crossed.empty() && may_be_stateless(it);
+  if (may_have_passed && (arrived.was_unknown_in_store || it.is_unknown_in_store))
+    return; // the client's edge still has the flow, which must keep its way
   std::vector<std::string> classes;
   std::string way;
   it.instances.clear();
@@ -270,20 +285,18 @@ void traffic::judge(packet& arrived) {
   const bool is_excused =
       it.is == phase::opening || it.is == phase::over || it.may_pass || it.heard <= it.is_excused_until;
   const auto& all = cluster->config.vnf_classes;
-  // docs/cluster-file.md, "replies": one that has no row passes where no class is stateful. The way is still to be
-  // chosen.
-  const bool may_lack_row = is_excused && !arrived.is_of_client;
-  if (may_lack_row && classes.empty())
+  // The flow itself may be forgotten. Then its way is still to be chosen.
+  const bool is_undecided = may_have_passed && is_excused;
+  if (is_undecided)
     it.is_excused_until = std::max(it.is_excused_until, cluster->now());
   const auto is_taken = [&](const std::vector<std::string>& chain) {
     auto needed = chain;
     std::erase_if(needed, [&](const auto& name) {
-      const auto& its = *std::ranges::find(all, name, &model::vnf_class::name);
-      return its.when_down == model::fallback::pass || (may_lack_row && chain.size() == 1 && !its.stateful);
+      return std::ranges::find(all, name, &model::vnf_class::name)->when_down == model::fallback::pass;
     });
     return classes == chain || classes == needed;
   };
-  if (std::ranges::none_of(chains_of(it), is_taken))
+  if (!is_undecided && std::ranges::none_of(chains_of(it), is_taken))
     note(arrived, "crossed no chain of its service:" + way);
   if (const auto former = std::exchange(it.way, way); former != way && !is_excused)
     note(arrived, "crossed" + way + " in place of" + former);

@@ -44,6 +44,10 @@ struct connection {
   std::chrono::milliseconds is_excused_until{0};
   /// It has lived while its service was gone, or let flows pass for want of the store.
   bool may_pass = false;
+  /// The server's edge has lost its entries, and no packet of the client has come since to make them anew.
+  bool is_unknown_at_server = false;
+  /// Meanwhile its row may have been missing, so that edge may take the server's packets for replies without a row.
+  bool is_unknown_in_store = false;
 
   /// The classes that it has crossed and must, each with the memory of its function if it is stateful.
   std::string way{};
@@ -113,6 +117,8 @@ private:
     form is = form::whole;
     std::vector<crossing> crossed{};
     bool has_arrived = false;
+    /// Of its connection, when it was sent.
+    bool was_unknown_in_store = false;
   };
 
   void send(packet what);
@@ -120,6 +126,8 @@ private:
   /// Nothing of what edges send themselves: checks, and errors about packets.
   [[nodiscard]] std::optional<std::size_t> number_of(const bytes& frame, const dataplane::parsed_packet& parsed) const;
   [[nodiscard]] bytes frame_of(std::size_t number, const std::string& client_address) const;
+  /// Whether its service has no stateful class in any branch, or has had none.
+  [[nodiscard]] bool may_be_stateless(const connection& it) const;
   void judge(packet& arrived);
   void note(const packet& about, const std::string& wrong);
 

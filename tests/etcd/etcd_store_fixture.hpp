@@ -83,8 +83,8 @@ public:
     held_time_ = held_time_.value_or(std::chrono::steady_clock::now()) + by;
     store_->tick(*held_time_);
   }
-  /// A change of a row of its own, asked for last, is heard of last: twice, as a watch that has just begun may be told
-  /// in another order than others.
+  /// Until all calls are answered, all watches are live, and the stream has brought two changes of a row of its own.
+  /// Etcd orders the events of one watch only, so another watch may still be behind: wait for that one's own events.
   void run_until_idle() override {
     if (!sentinel_)
       sentinel_ = store_->watch(table::user, "sentinel", [this](const watch_event& event) {

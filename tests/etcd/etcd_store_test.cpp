@@ -99,7 +99,7 @@ TEST_CASE("a watch of an etcd that says nothing is suspect after three seconds, 
   fixture.run_until_idle();
   CHECK(copy.last_mark() == watch_event::kind::live);
   REQUIRE(fixture.op(put_op{table::paths, "p", "1"}));
-  fixture.run_until_idle();
+  fixture.run_until([&] { return !copy.rows.empty(); });
   CHECK(copy.rows == rows{{"p", "1"}});
 
   // The next time it is waited for on the connection that there is.
