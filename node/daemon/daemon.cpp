@@ -1,5 +1,6 @@
 #include "node/daemon/daemon.hpp"
 
+#include "actors/edge/shared/messages.hpp"
 #include "actors/store/client/etcd_store_client.hpp"
 #include "actors/store/client/store_client.hpp"
 #include "base/events.hpp"
@@ -29,6 +30,7 @@
 #include "runtime/tls/tls_filter.hpp"
 
 #include <caf/actor_system.hpp>
+#include <caf/scoped_actor.hpp>
 
 #include <algorithm>
 #include <chrono>
@@ -344,6 +346,18 @@ daemon::~daemon() = default;
 void daemon::leave_instances() noexcept {
   if (parts_->edge)
     parts_->edge->stop_instances_at_close(false);
+}
+
+void daemon::announce_reload() {
+  const auto keeper = parts_->context.directory->find(actors::edge_names::path_keeper(parts_->self.name));
+  if (!keeper)
+    return;
+  bool is_told = false;
+  caf::scoped_actor asking{*parts_->system};
+  asking->request(keeper, std::chrono::seconds{2}, caf::leave_atom::value)
+      .receive([&](bool told) { is_told = told; }, [](const caf::error&) {});
+  if (!is_told)
+    spdlog::warn("the store has not confirmed this reload, so other edges may steer around this one's instances");
 }
 
 expected<std::unique_ptr<daemon>, std::string> daemon::start(const cluster_config& config, const std::string& name,

@@ -57,6 +57,8 @@ public:
 
   /// Its VNF instances are to go on when it ends: another process follows.
   void leave_instances() noexcept;
+  /// Tells the other edges to wait for this one's stateful instances. Blocks for two seconds at most.
+  void announce_reload();
 
 private:
   struct parts;

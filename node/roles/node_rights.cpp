@@ -4,6 +4,7 @@
 #include "actors/model/central_decision.hpp"
 #include "actors/model/keys.hpp"
 #include "actors/model/move_request.hpp"
+#include "actors/model/reload_notice.hpp"
 #include "actors/model/secret_row.hpp"
 #include "actors/store/shared/names.hpp"
 #include "node/refusals.hpp"
@@ -39,7 +40,8 @@ bool edge_writes(std::string_view node, const store::operation_view& write) {
   case store::table::placement: // it draws the first secret, and can't replace one
     return write.key == model::secret_row::key
                ? write.what == store::operation_view::kind::put_if_absent
-               : write.key == model::secret_row::confirmation_key(node) || write.key == model::keys::drain_report(node);
+               : write.key == model::secret_row::confirmation_key(node) ||
+                     write.key == model::keys::drain_report(node) || write.key == model::reload_notice::key(node);
   default: return false;
   }
 }

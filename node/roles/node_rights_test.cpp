@@ -66,6 +66,7 @@ TEST_CASE("a node writes what its roles need, and nothing else") {
                                            {table::user, "k", "s m e l el new"},
                                            {table::placement, "placement", "s"},
                                            {table::placement, "confirmed/e", "s e", "s m e"},
+                                           {table::placement, "reload/e", "s e"},
                                            {table{99}, "k", "s"}}) {
     INFO(static_cast<int>(each.in) << ' ' << each.key);
     const auto writers = [&](write_kind what) {

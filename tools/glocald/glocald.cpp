@@ -247,6 +247,7 @@ int run_node(const arguments& given) try {
   }
   if (received == upgrade_signal) {
     spdlog::info("upgrading to {}", given.command.front());
+    (*daemon)->announce_reload();
     (*daemon)->leave_instances();
     daemon->reset();
     (void)glocal::run_on(first_cpus); // the cluster file may have no cpu_set any more

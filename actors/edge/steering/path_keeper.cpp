@@ -5,6 +5,7 @@
 #include "actors/model/catalogue_keys.hpp"
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
+#include "actors/model/reload_notice.hpp"
 #include "base/events.hpp"
 #include "base/log.hpp"
 #include "runtime/actor/atoms.hpp"
@@ -93,6 +94,7 @@ caf::behavior path_keeper::make_behavior() {
       [this](runtime::wire_request_atom, const std::string&, const runtime::wire_message& message) {
         return on_request(message);
       },
+      [this](caf::leave_atom) { announce_reload(); },
       [this](which_instances) { look_for_missing(); },
       [this](runtime::sweep_atom) { sweep(); },
   }
@@ -114,6 +116,29 @@ void path_keeper::watch_global_state() {
     mark_stale(); // one that takes no more flows gives away its paths
   });
   (void)store_.watch(store::table::paths, "", [this](const watch_event& event) { follow_path(event); });
+  (void)store_.watch(store::table::placement, std::string{model::reload_notice::all},
+                     [this](const watch_event& event) { follow_reload(event); });
+}
+
+void path_keeper::announce_reload() {
+  announcing_ = make_response_promise();
+  store_.put(store::table::placement, model::reload_notice::key(settings_.node), "", 0,
+             [this](const expected<store::op_result, store::store_error>& done) {
+               if (!(done && done->ok()) && announcing_.pending())
+                 announcing_.deliver(false);
+             });
+}
+
+/// The rows of the snapshot are of reloads that are over.
+void path_keeper::follow_reload(const watch_event& event) {
+  reloads_live_ |= event.what == watch_event::kind::live;
+  if (!reloads_live_ || event.what != watch_event::kind::put)
+    return;
+  const auto edge = event.entry.key.substr(model::reload_notice::all.size());
+  reloading_.announced(edge, clock().now());
+  // Not at the write's answer: this node may be the store node that has yet to tell the watchers.
+  if (edge == settings_.node && announcing_.pending())
+    announcing_.deliver(true);
 }
 
 void path_keeper::follow_catalogue(const catalogue_view& before) {
@@ -192,11 +217,11 @@ void path_keeper::sweep() {
 void path_keeper::stand_in() {
   const auto agent = directory_->find(edge_names::switch_agent(settings_.node));
   if (unreachable_.empty() || !agent)
-    return steering_.unreachable(unreachable_, {});
+    return steering_.unreachable(unreachable_, {}, reloading_.among(unreachable_, clock().now()));
   request(agent, agent_timeout, which_paths{})
       .then(
           [this](paths_in_use& used) {
-            steering_.unreachable(unreachable_, std::move(used.paths));
+            steering_.unreachable(unreachable_, std::move(used.paths), reloading_.among(unreachable_, clock().now()));
             apply(steering_.repairs(), repaired_);
           },
           [this](const caf::error& error) {

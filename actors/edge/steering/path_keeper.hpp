@@ -4,6 +4,7 @@
 // watches; who loses adopts what won.
 //
 // Acts for the instances of its own edge, and for any path its edge uses when the edge that should act does not answer.
+// Before its edge reloads, it tells the other keepers: a request with `caf::leave_atom` is answered when they know.
 // Asks the central MANO for more instances, or fewer, of the classes it has some of (scale_requests.hpp), and tells
 // it which instances the edge's own flows cross.
 //
@@ -16,6 +17,7 @@
 #include "actors/edge/shared/path_accounts.hpp"
 #include "actors/edge/shared/path_tags.hpp"
 #include "actors/edge/steering/path_steering.hpp"
+#include "actors/edge/steering/reloading_edges.hpp"
 #include "actors/edge/steering/scale_requests.hpp"
 #include "actors/store/client/actor_store.hpp"
 #include "dataplane/southbound/counters.hpp"
@@ -54,6 +56,8 @@ private:
   void follow_path(const store::watch_event& event);
   void follow_catalogue(const catalogue_view& before);
   void follow_wanted(const store::watch_event& event);
+  void follow_reload(const store::watch_event& event);
+  void announce_reload();
   void follow_service(const std::string& name, std::optional<model::service> service);
   void follow_class(const std::string& name, std::optional<model::vnf_class> vnf_class);
   void watch_digest(const std::string& vnf_class);
@@ -92,11 +96,13 @@ private:
   /// How often each was to be changed since the last `changes_due`.
   std::map<model::path_id, int> changed_lately_;
   std::set<std::string> unreachable_;
+  reloading_edges reloading_;
+  caf::response_promise announcing_;
   /// By account: packets ever, and packets a second between the last two looks.
   std::array<std::uint64_t, dataplane::max_path_accounts> packets_{};
   std::array<double, dataplane::max_path_accounts> rates_{};
   std::chrono::steady_clock::time_point measured_;
-  bool paths_live_ = false, stale_ = false, looks_for_missing_ = false;
+  bool paths_live_ = false, reloads_live_ = false, stale_ = false, looks_for_missing_ = false;
   std::uint64_t repaired_ = 0, balanced_ = 0, given_up_ = 0, adopted_ = 0, failures_ = 0;
 };
 

@@ -131,11 +131,13 @@ void path_steering::turned(const model::vnf_instance& instance, bool healthy) {
   instances_.try_emplace(instance.name, instance);
 }
 
-void path_steering::unreachable(std::set<std::string> edges, std::set<model::path_id> used) {
+void path_steering::unreachable(std::set<std::string> edges, std::set<model::path_id> used,
+                                std::set<std::string> reloading) {
   if (edges != unreachable_)
     stood_in_.clear();
   unreachable_ = std::move(edges);
   used_ = std::move(used);
+  reloading_ = std::move(reloading);
   stranded_.clear();
   if (!used_.empty())
     for (const auto& [name, instance] : instances_)
@@ -178,7 +180,9 @@ bool path_steering::is_lost(const std::string& instance, model::path_id on) cons
            (where != instances_.end() && !where->second.takes_flows() && !is_stateful(where->second.vnf_class));
   if (where == instances_.end())
     return ended_.contains(instance);
-  return unreachable_.contains(where->second.node) && used_.contains(on);
+  const auto& row = where->second;
+  return unreachable_.contains(row.node) && used_.contains(on) &&
+         !(reloading_.contains(row.node) && is_stateful(row.vnf_class));
 }
 
 bool path_steering::may_stand_in(const known_path& known) const {

@@ -68,8 +68,9 @@ public:
   // What this edge sees for itself.
   void turned(const model::vnf_instance& instance, bool healthy);
   /// Edges that do not answer, and the paths this edge has flows on: those are repaired although others monitor them.
+  /// Paths wait for the stateful instances of those that are `reloading`.
   /// Cost: O(all instances + the paths through those edges).
-  void unreachable(std::set<std::string> edges, std::set<model::path_id> used);
+  void unreachable(std::set<std::string> edges, std::set<model::path_id> used, std::set<std::string> reloading = {});
 
   /// What has to change now for packets to get through.
   [[nodiscard]] std::vector<change> repairs();
@@ -132,7 +133,7 @@ private:
     std::uint32_t generation = 0;
   };
   std::map<std::string, own_instance> here_;
-  std::set<std::string> unreachable_;
+  std::set<std::string> unreachable_, reloading_;
   std::set<model::path_id> used_;
   /// Those of them that lead through such an edge, or have changed since that was last said.
   std::set<model::path_id> stranded_;

@@ -204,6 +204,15 @@ TEST_CASE("when the edge that should act does not answer, those that use a path 
   CHECK(changes[0].path == model::service_path{4, "web", {"fw-1", "opt-1"}});
 }
 
+TEST_CASE("a path waits for the stateful instances of an edge that reloads, and leaves its stateless ones") {
+  world w;
+  w.path(2, {"fw-2", "opt-2"});
+  w.it.unreachable({"there"}, {2}, {"there"});
+  CHECK(w.accept(w.it.repairs()).at(0).path.instances == instance_names{"fw-2", "opt-1"});
+  w.it.unreachable({"there"}, {2});
+  CHECK(w.it.repairs().at(0).path.instances == instance_names{"fw-1", "opt-1"});
+}
+
 TEST_CASE("a path in use is repaired also when it comes to lead through an edge that is silent already") {
   world w;
   w.path(2, {"fw-1", "opt-1"});

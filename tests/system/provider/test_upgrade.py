@@ -1,7 +1,9 @@
-"""An upgrade as docs/operations.md describes it: new programs are installed, and one node after the other is reloaded.
+"""An upgrade as docs/operations.md and the changelog describe it: new programs are installed, and one node after the other is reloaded.
 
 $GLOCAL_RELEASED_PACKAGE is the path of the last release's Debian package."""
 
+import contextlib
+import functools
 import os
 import shutil
 import subprocess
@@ -9,9 +11,9 @@ from pathlib import Path
 
 import pytest
 
-from testbed import TOOLS, Lab
-from testbed.provider.day import Day, reference_file
-from testbed.provider.events import NODES, plan
+from testbed import TOOLS, Lab, eventually
+from testbed.provider.day import Day, Event, reference_file
+from testbed.provider.events import plan
 from testbed.store import SteadyWriter
 
 pytestmark = pytest.mark.long
@@ -21,6 +23,21 @@ def install_this_build(directory):
     """As dpkg does it: a running program keeps its former file."""
     for program in filter(Path.is_file, TOOLS.glob("glocal*")):
         Path(shutil.copy(program, directory / "new")).replace(directory / program.name)
+
+
+@contextlib.contextmanager
+def upgrade(node, day):
+    """With the changelog's step for an edge that has stateful instances."""
+    lab = day.lab
+    stateful = [each for each in lab.file["instances"] if lab.file.vnf_class(each["class"]).get("stateful", True)]
+    others = [each["name"] for each in stateful if each["node"] != node] if any(each["node"] == node for each in stateful) else []
+    for name in others:
+        lab.glocal("vnf", "drain", name, "--no-wait")
+    eventually(lambda: not any(name in lab.glocal("scan", "digests").stdout for name in others), "edges know of the drains")
+    lab.reload(node)
+    for name in others:
+        lab.glocal("vnf", "drain", name, "--undo")
+    yield
 
 
 def stored(lab):
@@ -41,15 +58,15 @@ def test_a_provider_on_the_last_release_is_upgraded_under_traffic(report, tmp_pa
             radius["secret_file"] = lab.write("radius.secret", radius.pop("secret"), 0o600)
         lab.up(file)
         day = Day(lab, report)
-        comes, change, *reloads, goes = plan(["laptop", "block a site by a service", *(f"reload {node}" for node in NODES), "laptop"])
+        comes, change, goes = plan(["laptop", "block a site by a service", "laptop"])
         day.live(comes)
         day.live(change)
         before = stored(lab)
 
         install_this_build(installed)
         with SteadyWriter(lab) as writer:
-            for reload in reloads:
-                day.live(reload)
+            for node in ("store3", "dc1", "dc2", "sub1", "border1", "sub2", "border2"):
+                day.live(Event(f"upgrade {node}", functools.partial(upgrade, node), loses_records=node.startswith("sub")))
 
         for name, node in lab.nodes().items():
             assert int(lab[name].sh(f"stat --dereference --format=%i /proc/{node['pid']}/exe")) == (installed / "glocald").stat().st_ino
