@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdlib>
 #include <utility>
 
 namespace glocal::node {
@@ -67,8 +68,9 @@ public:
       answer.status = head.status;
       // Into one allocation: an answer may have megabytes, and growing by doubling would touch several times its pages.
       constexpr std::size_t most_reserved = std::size_t{64} << 20;
+      const std::size_t length = std::strtoul(head.get_header_value("Content-Length").c_str(), nullptr, 10);
       if (!asked_.take)
-        answer.body.reserve(std::min(most_reserved, head.get_header_value<std::uint64_t>("Content-Length")));
+        answer.body.reserve(std::min(most_reserved, length));
       return true;
     };
     request.content_receiver = [&](const char* from, std::size_t size, std::uint64_t, std::uint64_t) {

@@ -1,6 +1,10 @@
 # What every test program links: Catch2's main, compiled once, and the main of the fuzzers.
 add_library(glocal_test_main STATIC test_main.cpp)
 target_link_libraries(glocal_test_main PRIVATE glocal_test_flags)
+if(Catch2_VERSION VERSION_GREATER_EQUAL 3)
+  target_include_directories(glocal_test_main PUBLIC catch2_v3)
+  target_link_libraries(glocal_test_main PUBLIC Catch2::Catch2)
+endif()
 
 # Other processes and their ports, for tests and benchmarks.
 add_library(glocal_child_process STATIC child_process.cpp held_port.cpp)

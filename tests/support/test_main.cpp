@@ -19,8 +19,11 @@ void glocal::skip_test(std::string_view reason) {
 }
 
 int main(int argc, char** argv) {
+  Catch::Session session;
+  // Without --rng-seed every run is the same; Catch2 v3 would draw a seed.
+  session.configData().rngSeed = 0;
   // Catch2 returns the number of failures, which may be 77.
-  if (Catch::Session{}.run(argc, argv) != 0)
+  if (session.run(argc, argv) != 0)
     return 1;
   return is_skipped ? skipped_status : 0;
 }

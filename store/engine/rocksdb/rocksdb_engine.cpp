@@ -383,8 +383,10 @@ void configure_compaction(rocksdb::Options& options) {
   // A write stall holds up the engine. Its backlog then fills, and the log waits for it.
   options.level0_slowdown_writes_trigger = 50;
   options.level0_stop_writes_trigger = 74;
+#if ROCKSDB_MAJOR < 9 // later ones give no hint
   // RocksDB reads ahead by itself. A hint would make the kernel read ahead for lookups in the same files, too.
   options.access_hint_on_compaction_start = rocksdb::Options::NONE;
+#endif
   options.compaction_readahead_size = std::size_t{256} << 10;
   // Compacted files are deleted a piece at a time: on a disk that discards free blocks, deleting 32 MiB at once holds
   // up a sync of the log for 20 to 40 ms. When half of the directory waits to be deleted, further files go at once.
