@@ -2,6 +2,7 @@
 
 #include "base/hash.hpp"
 #include "base/log.hpp"
+#include "base/os/net_device.hpp"
 #include "base/os/socket_buffer.hpp"
 #include "dataplane/wire/vlan_tag.hpp"
 
@@ -15,7 +16,6 @@
 #include <sstream>
 
 #include <arpa/inet.h>
-#include <linux/ethtool.h>
 #include <linux/if_packet.h>
 #include <linux/sockios.h>
 #include <net/if.h>
@@ -61,24 +61,19 @@ ifreq request_about(const std::string& interface) {
   return out;
 }
 
-/// A card's driver joins the segments of a connection unless told not to, and not all of them can be had back.
-void stop_joining(int socket, const std::string& interface) {
-  const auto ask = [&](ethtool_value& about) {
-    auto request = request_about(interface);
-    request.ifr_data = reinterpret_cast<char*>(&about);
-    return ioctl(socket, SIOCETHTOOL, &request) == 0;
+/// What GRO has merged can be cut into the same segments again. The kernel offload forwards it in one step; for an
+/// lcore alone it is only more work. The offload also depends on GRO to find the TCP header of a long frame that comes
+/// out of a tunnel device: no eBPF helper can, and a frame that is encapsulated without that is dropped as SKB_BAD_GSO.
+void set_merging(const std::string& interface, bool wants_gro) {
+  const auto is_wanted = [&](std::string_view feature, bool is_on) {
+    // LRO loses the segments' sizes, the segments of a list keep their old headers, and before Linux 6.2 a packet
+    // socket drops merged datagrams.
+    const bool is_harmful = feature == "rx-lro" || feature == "rx-gro-list" || feature == "rx-udp-gro-forwarding";
+    return feature == "rx-gro" ? wants_gro : is_on && !is_harmful;
   };
-  const auto clear = [&](std::uint32_t get, std::uint32_t set, std::uint32_t bit) {
-    ethtool_value about{get, 0};
-    if (!ask(about) || (about.data & bit) == 0)
-      return;
-    about = {set, about.data & ~bit};
-    if (!ask(about))
-      spdlog::warn("{0} joins the frames it receives, and some may be lost; try: ethtool -K {0} gro off lro off",
-                   interface);
-  };
-  clear(ETHTOOL_GGRO, ETHTOOL_SGRO, 1);
-  clear(ETHTOOL_GFLAGS, ETHTOOL_SFLAGS, ETH_FLAG_LRO);
+  if (const auto error = set_device_features(interface, is_wanted))
+    spdlog::warn("cannot set the offloads of {0}: {1}; long frames may be lost; try: ethtool -K {0} lro off gro {2}",
+                 interface, error.message(), wants_gro ? "on" : "off");
 }
 
 /// Not from /sys, which may be that of another network namespace.
@@ -150,12 +145,12 @@ socket_or_error packet_socket::open(const std::string& interface, int filter) {
   auto made = early.valid() ? early.get() : make();
   if (made && filter >= 0 && !set_option((*made)->number(), SOL_SOCKET, SO_ATTACH_BPF, filter))
     return last_error();
-  if (made && !(*made)->attach(interface))
+  if (made && !(*made)->attach(interface, /*wants_gro=*/filter >= 0))
     return last_error();
   return made;
 }
 
-bool packet_socket::attach(const std::string& interface) {
+bool packet_socket::attach(const std::string& interface, bool wants_gro) {
   index_ = static_cast<int>(if_nametoindex(interface.c_str()));
   auto address = request_about(interface);
   if (index_ == 0 || ioctl(number(), SIOCGIFHWADDR, &address) != 0)
@@ -164,7 +159,7 @@ bool packet_socket::attach(const std::string& interface) {
 
   // A real card passes on only the groups that somebody has joined, and the kernel has no address here.
   (void)set_option(number(), SOL_PACKET, PACKET_ADD_MEMBERSHIP, packet_mreq{index_, PACKET_MR_ALLMULTI, 0, {}});
-  stop_joining(number(), interface);
+  set_merging(interface, wants_gro);
   if (const auto received = frames_received_by(interface))
     count_at_start_ = {hash_bytes(mac_.octets.data(), mac_.octets.size(), static_cast<unsigned>(index_)) | 1,
                        *received};

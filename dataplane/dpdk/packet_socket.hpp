@@ -29,8 +29,9 @@ public:
   /// Figure 3 on two cores lost a percent of its segments here, and now and then a SYN. 4 MiB of kernel memory.
   static constexpr std::uint16_t ring_frames = 2048;
 
-  /// Turns the interface's GRO and LRO off. Cost: 15 ms of waiting for the kernel, unless it was prepared.
-  /// @param filter the descriptor of an eBPF program that says which frames it gets; -1: all.
+  /// Turns the interface's LRO off, and its GRO on only with a filter. Cost: 15 ms of waiting for the kernel, unless it
+  /// was prepared. @param filter the descriptor of the kernel offload's program that says which frames it gets; -1:
+  /// all.
   [[nodiscard]] static expected<std::unique_ptr<packet_socket>, std::error_code> open(const std::string& interface,
                                                                                       int filter = -1);
   /// So many are about to be opened: they wait for the kernel side by side, from now on.
@@ -74,7 +75,7 @@ private:
   /// Of no interface yet.
   [[nodiscard]] static expected<std::unique_ptr<packet_socket>, std::error_code> make();
   /// False with errno.
-  [[nodiscard]] bool attach(const std::string& interface);
+  [[nodiscard]] bool attach(const std::string& interface, bool wants_gro);
   [[nodiscard]] std::optional<offloaded_frame> read(const tpacket2_hdr& slot) noexcept;
   void give_back(tpacket2_hdr& slot) noexcept;
 

@@ -13,6 +13,12 @@ namespace {
 constexpr std::size_t tcp_checksum_offset = 16, udp_checksum_offset = 6;
 /// Congestion window reduced (RFC 3168 section 6.1.2).
 constexpr std::uint8_t tcp_cwr = 0x80;
+/// IP protocols of tunnels whose packets GRO merges, beside UDP.
+constexpr std::uint8_t ipv4_in_ip = 4, ipv6_in_ip = 41, gre = 47;
+/// In the first byte of GRE: a checksum follows the first four; and a sequence number, which segments can't share
+/// (RFC 2890).
+constexpr std::uint8_t gre_has_checksum = 0x80, gre_has_sequence = 0x10;
+constexpr std::size_t gre_checksum_offset = 4;
 /// Of one frame, behind which all others of its device wait: 64 KiB in segments of 32 bytes.
 constexpr std::size_t max_segments = 2048;
 
@@ -28,38 +34,59 @@ void change_word(std::byte* word, std::size_t value, std::byte* checksum) noexce
   store_be16(word, after);
 }
 
-/// The packet that fills the rest of the UDP datagram `outer`, and whose TCP or UDP header is at `l4_offset`. Only what
-/// cutting needs is filled in.
+/// Where the packet in the tunnel's packet `outer` begins at the earliest; nothing if no segments can be made of it.
+std::optional<std::size_t> start_of_content(byte_view frame, const parsed_packet& outer) noexcept {
+  const auto protocol = outer.tuple.protocol;
+  if (protocol == ip_protocol::udp || protocol == ipv4_in_ip || protocol == ipv6_in_ip)
+    return outer.payload_offset;
+  if (protocol != gre || outer.payload_length == 0)
+    return std::nullopt;
+  const auto flags = load_u8(&frame[outer.l4_offset]);
+  if ((flags & gre_has_sequence) != 0)
+    return std::nullopt;
+  return outer.l4_offset + gre_checksum_offset + ((flags & gre_has_checksum) != 0 ? 4 : 0);
+}
+
+/// The packet that fills the rest of the tunnel's packet `outer`, and has the unfinished checksum. Only what cutting
+/// needs is filled in.
 std::optional<parsed_packet> packet_inside(byte_view frame, const parsed_packet& outer,
-                                           std::size_t l4_offset) noexcept {
-  const std::size_t end = std::size_t{outer.payload_offset} + outer.payload_length;
+                                           const offload_request& request) noexcept {
+  // Tunnels' headers are short, so the offsets fit their fields.
+  constexpr std::size_t most_header_bytes = 1024;
+  const std::size_t end = std::size_t{outer.payload_offset} + outer.payload_length, l4_offset = request.checksum_start;
+  const bool is_tcp = request.checksum_offset == tcp_checksum_offset;
+  const std::size_t least_l4_bytes = is_tcp ? tcp_header_bytes : udp_header_bytes;
+  const auto first = start_of_content(frame, outer);
+  if (!first || l4_offset > most_header_bytes || l4_offset + least_l4_bytes > end)
+    return std::nullopt;
+  const std::size_t l4_bytes = is_tcp ? std::size_t{load_u8(&frame[l4_offset + 12])} >> 4 << 2 : udp_header_bytes;
+  if (l4_bytes < least_l4_bytes || l4_offset + l4_bytes > end)
+    return std::nullopt;
+
   const auto describe = [&](auto ip, std::size_t l3_offset) -> std::optional<parsed_packet> {
     if (l3_offset + ip.ip_bytes() != end)
       return std::nullopt;
-    const std::size_t l4_bytes =
-        ip.protocol() == ip_protocol::tcp ? std::size_t{load_u8(&frame[l4_offset + 12])} >> 4 << 2 : udp_header_bytes;
     parsed_packet out;
     out.kind = ip.kind;
     out.tuple.source = ip.source_address();
     out.tuple.destination = ip.destination_address();
-    out.tuple.protocol = ip.protocol();
+    out.tuple.protocol = is_tcp ? ip_protocol::tcp : ip_protocol::udp;
     out.l3_offset = static_cast<std::uint16_t>(l3_offset);
     out.l4_offset = static_cast<std::uint16_t>(l4_offset);
     out.payload_offset = static_cast<std::uint16_t>(l4_offset + l4_bytes);
     out.payload_length = static_cast<std::uint16_t>(end - l4_offset - l4_bytes);
     return out;
   };
-  // Tunnels' headers are short, so the offsets fit their fields.
-  constexpr std::size_t most_header_bytes = 1024;
-  if (outer.tuple.protocol != ip_protocol::udp || l4_offset > std::min(end, most_header_bytes))
-    return std::nullopt;
-  const auto has_room = [&](std::size_t header_bytes) { return outer.payload_offset + header_bytes <= l4_offset; };
   if (const auto at = l4_offset - ipv4_header_bytes;
-      has_room(ipv4_header_bytes) && is_simple_ipv4(frame.subspan(at, end - at)))
+      *first + ipv4_header_bytes <= l4_offset && is_simple_ipv4(frame.subspan(at, end - at)))
     return describe(simple_packet{&frame[at - ethernet_header_bytes]}, at);
-  if (const auto at = l4_offset - ipv6_header_bytes;
-      has_room(ipv6_header_bytes) && is_simple_ipv6(frame.subspan(at, end - at)))
-    return describe(simple_packet_v6{&frame[at - ethernet_header_bytes]}, at);
+  // Extension headers come in units of eight bytes.
+  for (std::size_t header_bytes = ipv6_header_bytes; *first + header_bytes <= l4_offset; header_bytes += 8) {
+    const auto at = l4_offset - header_bytes;
+    if (auto found = describe(simple_packet_v6{&frame[at - ethernet_header_bytes]}, at);
+        found && load_u8(&frame[at]) >> 4 == 6)
+      return found;
+  }
   return std::nullopt;
 }
 
@@ -82,6 +109,20 @@ void write_checksum(std::span<std::byte> message, const five_tuple& of) noexcept
   finish_checksum(message, offset);
 }
 
+/// Makes the headers of the tunnel's packet `of` those of segment `number`, whose content is finished.
+void fit_tunnel(const packet& frame, const parsed_packet& of, std::size_t number) noexcept {
+  fit_ip_header(frame, of, number);
+  const std::span message{frame.data + of.l4_offset, std::size_t{frame.length} - of.l4_offset};
+  if (of.tuple.protocol == ip_protocol::udp) {
+    store_be16(&message[4], static_cast<std::uint16_t>(message.size()));
+    if (load_be16(&message[udp_checksum_offset]) != 0)
+      write_checksum(message, of.tuple);
+  } else if (of.tuple.protocol == gre && (load_u8(message.data()) & gre_has_checksum) != 0) {
+    store_be16(&message[gre_checksum_offset], 0);
+    finish_checksum(message, gre_checksum_offset);
+  }
+}
+
 } // namespace
 
 offloaded_frame::offloaded_frame(byte_view frame, const offload_request& request) noexcept
@@ -94,7 +135,7 @@ offloaded_frame::offloaded_frame(byte_view frame, const offload_request& request
       (request.flags & offload_request::needs_checksum) != 0 && request.checksum_start != whole.l4_offset;
   if (is_one_packet && is_tunnel) {
     outer_ = whole;
-    whole_ = packet_inside(frame, *outer_, request.checksum_start);
+    whole_ = packet_inside(frame, *outer_, request);
   }
   if (!is_one_packet || !whole_ || whole_->payload_length > max_segments * request.segment_bytes ||
       (whole_->tuple.protocol != ip_protocol::tcp && whole_->tuple.protocol != ip_protocol::udp))
@@ -143,13 +184,8 @@ bool offloaded_frame::cut_segment(packet& out) noexcept {
     store_be16(&message[4], static_cast<std::uint16_t>(message.size()));
   write_checksum(message, whole.tuple);
 
-  if (outer_) {
-    fit_ip_header(out, *outer_, segments_);
-    const std::span datagram{out.data + outer_->l4_offset, std::size_t{out.length} - outer_->l4_offset};
-    store_be16(&datagram[4], static_cast<std::uint16_t>(datagram.size()));
-    if (load_be16(&datagram[udp_checksum_offset]) != 0)
-      write_checksum(datagram, outer_->tuple);
-  }
+  if (outer_)
+    fit_tunnel(out, *outer_, segments_);
   ++segments_;
   return true;
 }

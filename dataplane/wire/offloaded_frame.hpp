@@ -1,7 +1,7 @@
 #pragma once
-// A frame that has not crossed a wire: a container's veth or a guest's tap hands it over with its checksum left to a
-// device that is not there, and up to 64 KiB of TCP or UDP under one header. This makes of it the frames that a card
-// would have sent. What is said about the frame is as hostile as the frame.
+// A frame that is not as on a wire: a container's veth or a guest's tap hands it over with its checksum left to a
+// device that is not there, and up to 64 KiB of TCP or UDP under one header; so does GRO with the segments that it has
+// merged. This makes of it the frames of a wire. What is said about the frame is as hostile as the frame.
 //
 // Threading: pure functions. Source: virtio 1.2 section 5.1.6.2.
 
@@ -31,8 +31,8 @@ public:
   offloaded_frame(byte_view frame, const offload_request& request) noexcept;
 
   [[nodiscard]] bool is_done() const noexcept { return is_done_; }
-  /// Writes the next frame into the empty buffer `out`. A packet in a UDP tunnel is cut if it is simple
-  /// (simple_packet.hpp), and each segment gets the outer headers. What can't be cut comes as one.
+  /// Writes the next frame into the empty buffer `out`. A packet in a tunnel of UDP, GRE or IP in IP is cut too, and
+  /// each segment gets the outer headers. What can't be cut comes as one.
   /// @return mtu_exceeded when that does not fit; then nothing follows. REQUIRES: !is_done().
   [[nodiscard]] drop_verdict next(packet& out) noexcept;
 

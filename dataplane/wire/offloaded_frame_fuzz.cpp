@@ -32,6 +32,8 @@ extern "C" std::size_t glocal_fuzz_seed_input(std::size_t index, std::uint8_t* o
       {{1, 5, 0, 40, 54, 6}, packet_builder{}.ip("2001:db8::1", "2001:db8::2").udp(1, 2).payload(bytes(100)).build()},
       {{1, 1, 0, 40, 76, 16},
        packet_builder{}.udp(1, 4789).payload(packet_builder{}.tcp(1, 2).payload(bytes(100)).build()).build()},
+      {{1, 1, 0, 40, 68, 16}, // GRE, whose flags are in the first MAC address
+       packet_builder{}.raw(47, packet_builder{}.tcp(1, 2).payload(bytes(100)).build()).build()},
       {{1, 0, 0, 0, 34, 6}, packet_builder{}.udp(1, 2).payload("query").build()},
   };
   if (index >= std::size(inputs))

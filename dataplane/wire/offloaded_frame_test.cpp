@@ -5,6 +5,8 @@
 
 #include <catch2/catch.hpp>
 
+#include <utility>
+
 using namespace glocal;
 using namespace glocal::dataplane;
 using namespace glocal::dataplane::testing;
@@ -123,6 +125,46 @@ TEST_CASE("a long packet in a UDP tunnel is cut as it would be outside, and each
     CHECK(bytes(segments[i].begin() + outer_bytes, segments[i].end()) == plain_segments[i]);
     CHECK(parsed(segments[i]).payload_length == plain_segments[i].size());
     CHECK(has_its_checksum(segments[i]));
+  }
+}
+
+TEST_CASE("segments that GRO has merged in a tunnel of GRE or IP in IP are cut into the same again") {
+  constexpr std::uint8_t gre = 47;
+  const bool is_v6 = GENERATE(false, true);
+  const auto [protocol, header] = GENERATE_COPY(table<std::uint8_t, std::string>({
+      {is_v6 ? 41 : 4, ""},
+      {gre, std::string(4, '\0')},
+      {gre, "\xa0" + std::string(7, '\0') + "key."}, // with a checksum
+  }));
+  const bool is_outer_v6 = GENERATE(false, true);
+  const auto in_tunnel = [&, protocol = protocol, header = header](const bytes& inner) {
+    const auto front = std::as_bytes(std::span{header});
+    bytes message{front.begin(), front.end()};
+    message.insert(message.end(), inner.begin() + ethernet_header_bytes, inner.end());
+    if (header.starts_with('\xa0'))
+      store_be16(&message[4], internet_checksum(message));
+    return between_hosts(is_outer_v6).raw(protocol, message).build();
+  };
+  auto inner = between_hosts(is_v6).tcp(1, 2).payload(text_of(2500)).build();
+  if (is_v6 && GENERATE(false, true)) { // destination options that are only padding
+    constexpr auto l4 = ethernet_header_bytes + ipv6_header_bytes;
+    inner.insert(inner.begin() + l4, 8, std::byte{0});
+    inner[l4] = std::exchange(inner[20], std::byte{60});
+    store_be16(&inner[18], static_cast<std::uint16_t>(inner.size() - l4));
+  }
+  auto request = unfinish(inner, 1000);
+  const auto plain_segments = frames_of(inner, request);
+  const auto frame = in_tunnel(inner);
+  request.checksum_start = static_cast<std::uint16_t>(request.checksum_start + frame.size() - inner.size());
+
+  const auto segments = frames_of(frame, request);
+  REQUIRE(segments.size() == 3);
+  for (std::size_t i = 0; i < 3; ++i) {
+    const auto wanted = in_tunnel(plain_segments.at(i));
+    const auto about = parsed(segments[i]);
+    CHECK(about.ip_total_length == parsed(wanted).ip_total_length);
+    CHECK(bytes(segments[i].begin() + about.l4_offset, segments[i].end()) ==
+          bytes(wanted.begin() + about.l4_offset, wanted.end()));
   }
 }
 

@@ -308,6 +308,21 @@ expected<void, std::string> make_frames_plain(const started_instance& arms) {
   });
 }
 
+/// The function's ends merge the segments that come from the overlay one by one, as no GRO knows NSH.
+expected<void, std::string> make_arms_merge(const started_instance& arms) {
+  if (arms.in.interface.empty())
+    return {};
+  network_editor edge;
+  edge.disable_tso(arms.in.interface);
+  edge.disable_tso(arms.out.interface);
+  if (const auto& why = edge.failure())
+    return unexpected{*why};
+  return edit_namespace(arms.network_namespace, [](network_editor& vnf) {
+    vnf.enable_gro("in");
+    vnf.enable_gro("out");
+  });
+}
+
 std::string with_last_output(const std::string& what, const std::filesystem::path& log) {
   const auto said = last_output_in(log);
   return said.empty() ? what : what + ": " + said;
@@ -493,8 +508,9 @@ expected<started_instance, driver_error> netns_driver::start(const instance_spec
     return undo(driver_error::kind::setup,
                 with_last_output(spec.program_label + " ended right after it was started", log));
   // What its setup has left running may read packets, and programs such as Suricata hang on whole frames.
-  if (may_take_whole_frames && !spec.whole_frames && !mine.processes.empty())
-    if (const auto made = make_frames_plain(out); !made)
+  const bool reads_packets = !spec.whole_frames && !mine.processes.empty();
+  if (may_take_whole_frames && (reads_packets || spec.overlay_is_segmented))
+    if (const auto made = reads_packets ? make_frames_plain(out) : make_arms_merge(out); !made)
       return undo(driver_error::kind::host, made.error());
   if (!mine.processes.empty() && !write_record(path, mine))
     return undo(driver_error::kind::host, write_failure(path));

@@ -31,16 +31,6 @@ namespace {
 constexpr std::size_t netlink_buffer_bytes = 1024;
 constexpr std::uint16_t create_new = NLM_F_CREATE | NLM_F_EXCL;
 
-/// A block holds 32 features; Linux 6 has two blocks.
-constexpr std::uint32_t max_feature_blocks = 8;
-
-/// The layout of ethtool_gfeatures and ethtool_sfeatures, with room for their blocks.
-template <class Block>
-struct feature_blocks {
-  std::uint32_t command = 0, size = max_feature_blocks;
-  std::array<Block, max_feature_blocks> blocks{};
-};
-
 std::uint8_t address_family(ip_family family) {
   return family == ip_family::v4 ? AF_INET : AF_INET6;
 }
@@ -228,20 +218,27 @@ void network_editor::set_up_blind(const std::string& interface) {
   set_up(interface, /*arp=*/false);
 }
 
-void network_editor::disable_offloads(const std::string& interface) {
+void network_editor::set_offloads(const std::string& interface, const feature_choice& choose) {
   if (failure_)
     return;
-  // The older commands for single offloads, such as ETHTOOL_STSO, miss the variants that newer kernels have added.
-  feature_blocks<ethtool_get_features_block> known{.command = ETHTOOL_GFEATURES};
-  int code = ethtool_ioctl(interface, &known);
-  feature_blocks<ethtool_set_features_block> wanted{.command = ETHTOOL_SFEATURES,
-                                                    .size = std::min(known.size, max_feature_blocks)};
-  for (std::size_t i = 0; i < wanted.size; ++i)
-    wanted.blocks[i] = {.valid = known.blocks[i].available, .requested = 0};
-  if (code == 0)
-    code = ethtool_ioctl(interface, &wanted);
-  if (code != 0)
-    fail("turn off the offloads of interface " + interface, code);
+  if (const auto error = set_device_features(interface, choose))
+    fail("set the offloads of interface " + interface, error.value());
+}
+
+void network_editor::disable_offloads(const std::string& interface) {
+  set_offloads(interface, [](auto, auto) { return false; });
+}
+
+void network_editor::disable_transmit_offloads(const std::string& interface) {
+  set_offloads(interface, [](auto feature, auto is_on) { return is_on && !feature.starts_with("tx-"); });
+}
+
+void network_editor::disable_tso(const std::string& interface) {
+  set_offloads(interface, [](auto feature, auto is_on) { return is_on && !feature.starts_with("tx-tcp"); });
+}
+
+void network_editor::enable_gro(const std::string& interface) {
+  set_offloads(interface, [](auto feature, auto is_on) { return is_on || feature == "rx-gro"; });
 }
 
 void network_editor::add_address(const std::string& interface, const interface_address& address) {

@@ -9,6 +9,7 @@
 // REQUIRES: CAP_NET_ADMIN over the namespace.
 
 #include "base/net.hpp"
+#include "base/os/net_device.hpp"
 
 #include <cstdint>
 #include <memory>
@@ -49,6 +50,12 @@ public:
   /// Turns off every offload that can be turned off, so that a packet socket on a veth pair gets frames as they would
   /// be on a wire: segmented, with their checksums and with their VLAN tags.
   void disable_offloads(const std::string& interface);
+  /// The kernel then cuts frames and finishes their checksums before they leave by it.
+  void disable_transmit_offloads(const std::string& interface);
+  /// It then cuts frames of TCP, and does not copy them for that.
+  void disable_tso(const std::string& interface);
+  /// A veth merges only what a peer without TSO sends.
+  void enable_gro(const std::string& interface);
   void add_address(const std::string& interface, const interface_address& address);
   /// A permanent ARP or ND entry.
   void add_neighbour(const std::string& interface, const ip_address& address, const mac_address& mac);
@@ -71,6 +78,7 @@ public:
 private:
   class request;
 
+  void set_offloads(const std::string& interface, const feature_choice& choose);
   /// Sends the request and reads the kernel's answer. @param operation completes "cannot ...".
   void send(request& message, const std::string& operation);
   /// 0, and a failure of `operation`, if there is no such interface.

@@ -20,8 +20,8 @@ expected<started_instance, driver_error> static_driver::start(const instance_spe
     return host_error(added.error());
   if (spec.edge_offloads && spec.whole_frames != true) {
     network_editor edge;
-    edge.disable_offloads(spec.ports->in.interface);
-    edge.disable_offloads(spec.ports->out.interface);
+    edge.disable_transmit_offloads(spec.ports->in.interface);
+    edge.disable_transmit_offloads(spec.ports->out.interface);
     if (const auto& why = edge.failure()) {
       filter_->remove(spec.name);
       return host_error(*why);

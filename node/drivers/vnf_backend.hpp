@@ -64,7 +64,9 @@ struct instance_spec {
   std::string translations;
   /// The edge has an offload in the kernel, which leaves it to an arm's device to segment frames and finish checksums.
   bool edge_offloads = false;
-  /// Whether the arms' devices keep their offloads, so that the function gets frames of 64 KB and unfinished checksums.
+  /// The overlay's frames reach that offload in segments, which the arms merge again for a function that takes them.
+  bool overlay_is_segmented = false;
+  /// Whether the function gets merged frames of up to 64 KB, with unfinished checksums, and may send such frames.
   /// Absent: if the function is the kernel alone.
   std::optional<bool> whole_frames = false;
   /// Bound on all commands of a start together, and on the time a memif program takes to get ready.

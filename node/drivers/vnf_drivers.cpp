@@ -2,6 +2,7 @@
 
 #include "actors/model/codec.hpp"
 #include "base/log.hpp"
+#include "base/os/net_device.hpp"
 #include "dataplane/southbound/path_program.hpp"
 #include "node/config/config_names.hpp"
 #include "node/drivers/function_log.hpp"
@@ -28,6 +29,16 @@ constexpr std::chrono::seconds translations_time{2};
 /// A device of the kernel, or one in the data plane's own words.
 std::string device_of(const std::string& interface) {
   return interface.find(':') == std::string::npos ? "af_packet:" + interface : interface;
+}
+
+/// The devices of the node's underlay ports, but for its cards.
+std::vector<std::string> kernel_underlay_of(const cluster_config& config, const std::string& node) {
+  std::vector<std::string> out;
+  const auto* found = config.find_node(node);
+  for (std::size_t i = 0; found != nullptr && i < found->underlay_ports().size(); ++i)
+    if (auto device = underlay_interface(config, node, i); device.find(':') == std::string::npos)
+      out.push_back(std::move(device));
+  return out;
 }
 
 /// Through a function without addresses the edge's next hop is its own port on the other side, which answers ARP.
@@ -126,10 +137,10 @@ private:
 vnf_drivers::vnf_drivers(const cluster_config& config, const std::filesystem::path& records,
                          const std::shared_ptr<host_filter>& filter, const hosting_node& host)
     : mtu_{config.largest_attachment_mtu()}, has_ipv6_{mtu_ >= least_ipv6_mtu && has_ipv6_hosts(config)},
-      prefixes_{config.arms}, on_switch_{config.find_node(host.name)}, hosted_{records / "hosted"}, logs_{records /
-                                                                                                          "logs"},
-      images_{std::make_shared<image_store>(host.images.empty() ? records / "images" : host.images,
-                                            file_rules_of(config, host.directories))},
+      prefixes_{config.arms}, on_switch_{config.find_node(host.name)}, underlay_{kernel_underlay_of(config, host.name)},
+      hosted_{records / "hosted"}, logs_{records / "logs"}, images_{std::make_shared<image_store>(
+                                                                host.images.empty() ? records / "images" : host.images,
+                                                                file_rules_of(config, host.directories))},
       backends_{make_backends(records, filter, sandboxes_of(config, host, records), images_)} {}
 
 std::string vnf_drivers::arm_settings() const {
@@ -306,7 +317,12 @@ instance_spec vnf_drivers::spec_of(const model::vnf_instance& instance, const mo
   spec.ports = vnf_class.ports;
   spec.ports_are_on_switch = on_switch_.has_switch();
   spec.edge_offloads = edge_offloads_;
-  spec.whole_frames = carries_whole_frames_ ? vnf_class.whole_frames : false;
+  // Merging arms cut the frames that are whole already, so arms merge only where the overlay brings none.
+  spec.overlay_is_segmented =
+      edge_offloads_ && spec.mode != model::vnf_mode::mirror && std::ranges::any_of(underlay_, [&](const auto& device) {
+        return !carries_whole_frames_ || !passes_tunnels_whole(device);
+      });
+  spec.whole_frames = edge_offloads_ ? vnf_class.whole_frames : false;
   return spec;
 }
 

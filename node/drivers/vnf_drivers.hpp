@@ -108,6 +108,7 @@ private:
   const bool has_ipv6_;
   const arm_prefixes prefixes_;
   const switch_arms on_switch_;
+  const std::vector<std::string> underlay_;
   const std::filesystem::path hosted_, logs_;
   const std::shared_ptr<image_store> images_;
   bool edge_offloads_ = false, carries_whole_frames_ = false;

@@ -202,17 +202,19 @@ private:
     return {};
   }
 
-  /// Whether the edges will have an offload, and it carries frames before they are segmented.
-  [[nodiscard]] bool carries_whole_frames() const {
+  /// By the offload that the edges will have.
+  [[nodiscard]] lab_frames frames_on_links() const {
     const auto has_switch = [](const auto& node) { return node.openflow.has_value(); }; // it can't segment them
     if (!config_.flow.offloads || place_->has_user_namespace() || std::ranges::any_of(config_.nodes, has_switch))
-      return false;
+      return lab_frames::plain;
     const auto abilities = dataplane::probe_tc();
-    return abilities && abilities->whole_frames;
+    if (!abilities)
+      return lab_frames::plain;
+    return abilities->whole_frames ? lab_frames::whole : lab_frames::merged;
   }
 
   result make_topology() {
-    auto steps = plan_topology(config_, carries_whole_frames());
+    auto steps = plan_topology(config_, frames_on_links());
     const auto switches = plan_private_switches(config_, directory_);
     if (!switches)
       return error(launch_error::kind::host, switches.error());

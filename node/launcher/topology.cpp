@@ -30,7 +30,7 @@ class planner {
 public:
   explicit planner(const cluster_config& config) : config_{config} {}
 
-  std::vector<topology_step> plan(bool whole_frames) {
+  std::vector<topology_step> plan(lab_frames frames) {
     make_namespaces();
     make_management();
     for (const auto& node : config_.nodes) {
@@ -62,9 +62,12 @@ public:
       out.push_back({"settings of " + where, where, std::move(argv), {}});
     }
     // Without an offload that carries them, GSO frames of 64 KB and unfilled checksums are only work for the lcores.
-    if (!whole_frames)
+    if (frames != lab_frames::whole)
       for (const auto& [where, name] : data_plane_)
         out.push_back({"offloads of a data plane link", where, offloads_off(name), {}});
+    if (frames == lab_frames::merged)
+      for (const auto& [where, name] : hosts_)
+        out.push_back({"GRO of a host", where, {"ethtool", "-K", name, "gro", "on"}, {}});
     ip("the management network", "", bridge_up_);
     for (const auto& [where, lines] : inside_)
       ip("addresses and routes of " + where, where, lines);
@@ -178,6 +181,7 @@ private:
   }
 
   void set_up_host(const device& host, const std::vector<interface_address>& addresses) {
+    hosts_.push_back(host);
     trust_addresses(host);
     auto& lines = inside_[host.network_namespace];
     for (const auto& address : addresses) {
@@ -275,7 +279,7 @@ private:
   std::string root_, bridge_up_;
   batches inside_;
   std::map<std::string, std::vector<std::string>> settings_;
-  std::vector<device> data_plane_;
+  std::vector<device> data_plane_, hosts_;
   std::map<std::string, std::size_t> ports_;
   std::map<std::string, std::vector<ip_prefix>> subnets_;
   /// Both ends' addresses for each link between two routers, in pairs.
@@ -284,8 +288,8 @@ private:
 
 } // namespace
 
-std::vector<topology_step> plan_topology(const cluster_config& config, bool whole_frames) {
-  return planner{config}.plan(whole_frames);
+std::vector<topology_step> plan_topology(const cluster_config& config, lab_frames frames) {
+  return planner{config}.plan(frames);
 }
 
 } // namespace glocal::node

@@ -25,8 +25,18 @@ struct topology_step {
   std::string input;
 };
 
+/// What crosses the links of a lab.
+enum class lab_frames : std::uint8_t {
+  /// Frames of the MTU with finished checksums, for edges without a kernel offload.
+  plain,
+  /// The same, and hosts merge what they receive (GRO) as edges do, for an offload that can push a merged frame only.
+  merged,
+  /// Frames of 64 KB: the links keep their offloads.
+  whole,
+};
+
 /// Commands in order; run in a fresh sandbox, each must succeed.
-/// @param whole_frames the edges' offload can carry them, so links keep their offloads; otherwise these are turned off.
-[[nodiscard]] std::vector<topology_step> plan_topology(const cluster_config& config, bool whole_frames = false);
+[[nodiscard]] std::vector<topology_step> plan_topology(const cluster_config& config,
+                                                       lab_frames frames = lab_frames::plain);
 
 } // namespace glocal::node

@@ -107,9 +107,11 @@ class ClusterTest(unittest.TestCase):
         self.assertIn("default via 10.1.0.1", self.inside("subscriber", "ip", "route"))
         probes = self.lab.glocal("doctor", check=False).stdout
         offloads = "on" if "frames cross whole" in probes else "off"
-        for place, interface in (("sub-edge", "underlay0"), ("core", "port0"), ("subscriber", "eth0")):
+        in_kernel = "tc-eBPF" in probes
+        for place, interface, merges in (("sub-edge", "underlay0", in_kernel), ("core", "port0", False),
+                                         ("subscriber", "eth0", in_kernel and offloads == "off")):
             features = self.inside(place, "ethtool", "-k", interface)
-            self.assertIn("\ngeneric-receive-offload: off", features)
+            self.assertIn(f"\ngeneric-receive-offload: {'on' if merges else 'off'}", features)
             for feature in ("tcp-segmentation-offload", "generic-segmentation-offload", "tx-checksumming"):
                 self.assertIn(f"\n{feature}: {offloads}", features)
         self.glocal("down")
