@@ -6,7 +6,7 @@ namespace glocal::mano {
 
 TEST_CASE("the pause after a failed step doubles up to 5 s, and begins anew after a success") {
   instance_table table{[] { return time_point{}; }, [](const std::string&) {}};
-  const auto& known = table.add({"fw-1", "firewall", "dc1"});
+  const auto& known = table.add({"fw-1", "firewall", "dc1", {}});
   const auto pause_after_failure = [&] {
     table.settle("fw-1", "no answer");
     return (known.next_try - time_point{}) / std::chrono::milliseconds{1};
@@ -20,7 +20,7 @@ TEST_CASE("the pause after a failed step doubles up to 5 s, and begins anew afte
 
 TEST_CASE("a row that puts an instance elsewhere without a move leaves a copy to end; an older row changes nothing") {
   instance_table table{[] { return time_point{}; }, [](const std::string&) {}};
-  model::vnf_instance row{"fw-1", "firewall", "dc1"};
+  model::vnf_instance row{"fw-1", "firewall", "dc1", {}};
   REQUIRE(table.follow("fw-1", row, 5).value().empty());
   table.confirm("fw-1");
   row.node = "dc2";

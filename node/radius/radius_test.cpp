@@ -29,7 +29,7 @@ struct accounting_world : testing::memory_sets {
     return out;
   }
 
-  radius_config settings{{}, {}, {"kids", "gold"}};
+  radius_config settings{{}, {}, {}, {"kids", "gold"}};
 };
 
 } // namespace

@@ -37,7 +37,7 @@ public:
 
 private:
   /// Transactions under way at once: enough to fill etcd's own batches.
-  constexpr std::size_t lane_count = 4;
+  static constexpr std::size_t lane_count = 4;
 
   struct call;
   struct flight;
