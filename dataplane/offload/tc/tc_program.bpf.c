@@ -1,7 +1,7 @@
 // The exact-match stage in the kernel. It executes entries (offload.hpp) and decides nothing.
 //
 // The lcore's packet socket gets its copy of a frame before tc's ingress runs, so there are two programs. They run one
-// after the other on one processor, and the first leaves its verdict in `devices`:
+// after the other on one processor, and the first leaves its verdict in `devices`, and its match in `scratch`:
 //
 //   glocal_filter    on the socket: keeps from the lcore what an entry covers
 //   glocal_forward   on tc's ingress: forwards that; while no process has a socket there, it works alone
@@ -68,17 +68,6 @@ struct {
   __uint(value_size, sizeof(struct tc_device));
 } devices SEC(".maps");
 
-struct message {
-  __u8 bytes[most_message_bytes + 8];
-};
-
-struct {
-  __uint(type, BPF_MAP_TYPE_PERCPU_ARRAY);
-  __uint(max_entries, 1);
-  __uint(key_size, sizeof(__u32));
-  __uint(value_size, sizeof(struct message));
-} scratch SEC(".maps");
-
 struct ipv4 {
   __u8 version_and_length, traffic_class;
   __be16 bytes, id, fragment;
@@ -122,7 +111,25 @@ struct frame {
   /// The lower of the inner and the outer.
   __u8 ttl;
   __u8 traffic_class, tcp_flags;
+  /// Of its entry, and its length when that was found.
+  __u32 slot, bytes;
 };
+
+struct message {
+  __u8 bytes[most_message_bytes + 8];
+};
+
+struct workspace {
+  struct frame in;
+  struct message copy;
+};
+
+struct {
+  __uint(type, BPF_MAP_TYPE_PERCPU_ARRAY);
+  __uint(max_entries, 1);
+  __uint(key_size, sizeof(__u32));
+  __uint(value_size, sizeof(struct workspace));
+} scratch SEC(".maps");
 
 static __always_inline __u16 fold(__u64 sum) {
   sum = (sum & 0xffffffff) + (sum >> 32);
@@ -269,6 +276,7 @@ static __always_inline struct tc_entry* find_entry(struct tc_control* state, str
     if (differences != 0 || !holds(state, entry))
       continue;
     in->action = entry->action;
+    in->slot = slot;
     barrier();
     return READ_ONCE(entry->version) == version ? entry : NULL;
   }
@@ -291,12 +299,20 @@ static __always_inline int may_need_device(struct __sk_buff* skb, const struct f
 
 /// The entry to execute on the frame; NULL: it is the lcore's.
 static __always_inline struct tc_entry* match(struct __sk_buff* skb, struct tc_control* state, struct frame* in) {
+  // The action is written whole, or not read.
+  __builtin_memset(&in->key, 0, sizeof in->key);
+  in->tcp_flags = 0;
+  in->bytes = skb->len;
   if (skb->mark == handed_back || !read_frame(skb, in))
+    return NULL;
+  const int is_for_lcore =
+      in->key.of.protocol == IPPROTO_TCP && (in->tcp_flags & (tcp_fin_syn_rst | tcp_ack)) != tcp_ack;
+  if (is_for_lcore && bpf_ktime_get_coarse_ns() >= READ_ONCE(state->inherited.until_ns))
     return NULL;
   struct tc_entry* entry = find_entry(state, in);
   if (!entry)
     return NULL;
-  if (in->key.of.protocol == IPPROTO_TCP && (in->tcp_flags & (tcp_fin_syn_rst | tcp_ack)) != tcp_ack) {
+  if (is_for_lcore) {
     if (READ_ONCE(entry->epoch) == READ_ONCE(state->inherited.epoch))
       entry->epoch = 0; // no lcore would end it, and the tuple may be used again
     return NULL;
@@ -341,9 +357,9 @@ enum fate { goes_on, for_lcore, dropped };
 /// another flow after it has matched. The kernel checks that place only in frames that it is to segment, and no helper
 /// tells it. But to cut a frame short of it is refused, or on newer kernels makes the checksum count as finished; the
 /// frame is then put together again, with its checksum.
-static __always_inline enum fate check_checksum(struct __sk_buff* skb, struct frame* in) {
+static __always_inline enum fate check_checksum(struct __sk_buff* skb, struct frame* in, struct message* copy) {
   const int is_tcp = in->key.of.protocol == IPPROTO_TCP;
-  const __u32 first = 0, frame_bytes = skb->len;
+  const __u32 frame_bytes = skb->len;
   const __u32 l4 = in->ip_offset + (in->key.of.ip_version == 6 ? sizeof(struct ipv6) : sizeof(struct ipv4));
   const __u32 field = l4 + (is_tcp ? offsetof(union l4, tcp.checksum) : offsetof(union l4, udp.checksum));
   if (in->key.of.outer_bytes != 0 || skb->gso_size != 0)
@@ -352,9 +368,8 @@ static __always_inline enum fate check_checksum(struct __sk_buff* skb, struct fr
   if (unfinished <= 0)
     return unfinished == 0 ? goes_on : dropped;
 
-  struct message* copy = bpf_map_lookup_elem(&scratch, &first);
   __u64 bytes = frame_bytes - l4;
-  if (!copy || bytes > most_message_bytes)
+  if (bytes > most_message_bytes)
     return for_lcore;
   CLAMP(bytes, 8, most_message_bytes);
   if (bpf_skb_load_bytes(skb, l4, copy->bytes, bytes) != 0)
@@ -473,14 +488,14 @@ SEC("socket") int glocal_filter(struct __sk_buff* skb) {
   const __u32 first = 0, ifindex = skb->ifindex;
   struct tc_control* state = bpf_map_lookup_elem(&control, &first);
   struct tc_device* device = bpf_map_lookup_elem(&devices, &ifindex);
-  if (!state || !device)
+  struct workspace* work = bpf_map_lookup_elem(&scratch, &first);
+  if (!state || !device || !work)
     return -1;
-  struct frame in = {};
   device->verdict = to_lcore;
   if (device->unanswered >= most_unanswered)
     return -1;
   ++device->unanswered;
-  if (!match(skb, state, &in))
+  if (!match(skb, state, &work->in))
     return -1;
   device->verdict = to_kernel;
   return 0;
@@ -490,7 +505,8 @@ SEC("tc") int glocal_forward(struct __sk_buff* skb) {
   const __u32 first = 0, ifindex = skb->ifindex;
   struct tc_control* state = bpf_map_lookup_elem(&control, &first);
   struct tc_device* device = bpf_map_lookup_elem(&devices, &ifindex);
-  if (!state || !device)
+  struct workspace* work = bpf_map_lookup_elem(&scratch, &first);
+  if (!state || !device || !work)
     return TC_ACT_UNSPEC;
   const __u32 verdict = device->verdict;
   device->verdict = no_socket;
@@ -498,25 +514,26 @@ SEC("tc") int glocal_forward(struct __sk_buff* skb) {
   if (verdict == to_lcore)
     return leave(device);
 
-  struct frame in = {};
-  struct tc_entry* entry = match(skb, state, &in);
-  enum fate fate = entry ? check_checksum(skb, &in) : for_lcore;
+  struct frame* in = &work->in;
+  const int is_matched = verdict == to_kernel && in->key.of.ifindex == ifindex && in->bytes == skb->len;
+  struct tc_entry* entry = is_matched ? bpf_map_lookup_elem(&entries, &in->slot) : match(skb, state, in);
+  enum fate fate = entry ? check_checksum(skb, in, &work->copy) : for_lcore;
   if (fate == goes_on)
-    fate = unwrap(skb, state->whole_frames, &in);
+    fate = unwrap(skb, state->whole_frames, in);
   if (fate == dropped)
     return TC_ACT_SHOT;
   if (!entry || fate == for_lcore) {
     if (verdict == no_socket)
       return leave(device);
-    // The entry has gone since the filter saw it, or the kernel refuses this frame.
+    // The kernel refuses this frame, or another program has changed it since the filter saw it.
     skb->mark = handed_back;
     return bpf_redirect(ifindex, BPF_F_INGRESS);
   }
-  if (write_headers(skb, &in) != 0) // out of memory
+  if (write_headers(skb, in) != 0) // out of memory
     return TC_ACT_SHOT;
-  count(entry, &in, skb->gso_size);
+  count(entry, in, skb->gso_size);
   // A device without offloads has the kernel segment the frame and finish its checksums.
-  return bpf_redirect(in.action.ifindex, 0);
+  return bpf_redirect(in->action.ifindex, 0);
 }
 
 /// Run once on a sample frame. @return 1 if a packet can enter a tunnel again after it has left one.
