@@ -85,13 +85,20 @@ std::vector<replica_action> replica::step(replica_event event) {
 
 bool replica::tick(timestamp now) {
   const auto passed = std::chrono::duration_cast<duration>(now - last_now_);
-  const auto period = time_ / progress_period;
+  constexpr std::chrono::seconds longest_lag{5}, time_of_start{120};
+  const auto period = time_ / progress_period, lags = time_ / longest_lag;
   if (std::exchange(ticked_, true))
     time_ += std::clamp(passed, duration{0}, options_.max_tick);
   last_now_ = now;
   if (time_ / progress_period != period)
     if (auto news = watches_.progress(table_.index())) {
       out_.emplace_back(std::move(*news));
+      due_ = {};
+    }
+  // A backup lags by a moment. One that has just started, and stays behind a watcher, was rolled back with its primary.
+  if (time_ < time_of_start && time_ / longest_lag != lags && role_ == replica_role::follower && is_current())
+    for (const auto id : watches_.still_ahead_of(table_.index())) {
+      rewind(id);
       due_ = {};
     }
   if (time_ < due_)
@@ -355,7 +362,10 @@ void replica::step_down() {
   for (const auto& waiting : std::exchange(pending_, {}))
     refuse(waiting.request, store_error::timeout);
   for (const auto& waiting : std::exchange(reads_, {}))
-    std::visit([&](const auto& asked) { refuse(asked.request, store_error::unavailable); }, waiting.what);
+    if (const auto* batch = std::get_if<batch_event>(&waiting.what))
+      refuse(batch->request, store_error::unavailable);
+    else if (const auto* scan = std::get_if<scan_event>(&waiting.what))
+      refuse(scan->request, store_error::unavailable);
 }
 
 void replica::on(placement_event& event) {

@@ -170,7 +170,11 @@ private:
     log_index index = 0;
     request_id request = 0;
   };
-  using read = std::variant<batch_event, scan_event>;
+  /// Of a watcher that has seen more than this primary has.
+  struct rewinding {
+    subscription_id subscription = 0;
+  };
+  using read = std::variant<batch_event, scan_event, rewinding>;
   struct waiting_read {
     /// The first round that begins after it came.
     std::uint64_t confirm = 0;
@@ -283,6 +287,7 @@ private:
   // replica_backup.cpp
   void tick_follower();
   void take_over();
+  [[nodiscard]] bool is_ahead_of_primary(const append_message& message) const;
   void handle(const member& from, append_message& message);
   void handle(const member& from, snapshot_message& message);
   void handle(const member& from, take_over_message&);
@@ -306,7 +311,9 @@ private:
   bool may_write(request_id request, bool steers = false);
   void wait_for(log_index index, request_id request) { pending_.push_back({index, request}); }
   bool answer_write_once(const batch_event& event);
-  void queue_read(read waiting);
+  void queue_read(read waiting, request_id request);
+  void await_confirmation(read waiting);
+  void rewind(subscription_id id);
   void start_confirmation();
   void check_confirmation();
   void repeat_confirmation();
@@ -399,6 +406,13 @@ private:
   duration joined_{};
   /// When the primary last asked it to take its place.
   std::optional<duration> asked_to_take_over_;
+  /// Since the start, it has been primary or agreed with one.
+  bool has_been_checked_ = false;
+  /// It is primary since its start, with nobody to compare with; and the revision from which it has gone on so.
+  bool begins_alone_ = false;
+  revision began_at_ = 0;
+  /// The epoch whose primary lacks what we have; 0: none.
+  epoch_number contested_ = 0;
   std::unique_ptr<reception> incoming_;
   std::uint64_t stages_ = 0;
 

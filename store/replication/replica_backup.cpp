@@ -65,9 +65,28 @@ void replica::handle(const member&, take_over_message&) {
     read_register();
 }
 
+/// Whether the primary has begun its epoch behind less than we have, and that may have been acknowledged: as when its
+/// directory is an old copy. After a restart it is not known how much of the log is committed.
+bool replica::is_ahead_of_primary(const append_message& message) const {
+  auto before = message.prev;
+  for (const auto& entry : message.entries) {
+    if (entry->at.epoch == epoch_)
+      return before.epoch < epoch_ && log_.last().epoch < epoch_ && log_.last().epoch >= before.epoch &&
+             (has_been_checked_ ? commit_ : log_.last().index) > before.index;
+    before = entry->at;
+  }
+  return false;
+}
+
 void replica::handle(const member& from, append_message& message) {
   if (role_ == replica_role::primary)
     return; // no epoch has two primaries
+  // Any member may take over, and the primary commits nothing without us.
+  if (is_member() && (contested_ == epoch_ || is_ahead_of_primary(message))) {
+    contested_ = epoch_;
+    asked_to_take_over_ = time_;
+    return take_over();
+  }
   leader_ = from;
   hear_of_leader();
   const bool confirms = message.confirm > confirm_echo_;
@@ -110,6 +129,7 @@ void replica::handle(const member& from, append_message& message) {
     persist(std::move(entry));
     grew = true;
   }
+  has_been_checked_ = true;
   checked_ = std::max(checked_, prev.index);
   commit_ = std::max(commit_, std::min(message.commit, checked_));
   apply_committed();

@@ -72,8 +72,9 @@ bool replica::may_write(request_id request, bool steers) {
 
 void replica::on(batch_event& event) {
   if (reads_only(event.operations)) {
+    const auto request = event.request;
     if (!answer_write_once(event))
-      queue_read(std::move(event));
+      queue_read(std::move(event), request);
     return;
   }
   if (!may_write(event.request, serving() && below_min_isr() && steers_only(tables_of(event.operations))))
@@ -95,13 +96,26 @@ void replica::on(revoke_lease_event& event) {
 }
 
 void replica::on(scan_event& event) {
-  queue_read(std::move(event));
+  const auto request = event.request;
+  queue_read(std::move(event), request);
 }
 
 void replica::on(subscribe_event& event) {
   // From what this replica has applied. A watcher that has seen more elsewhere keeps what it has and waits for the
   // rest.
   out_.emplace_back(watches_.subscribe(event, table_));
+  // Nobody has seen more than the primary, unless the store was rolled back. Its first writes may have hidden that by
+  // the time that the nodes are back, so those get a snapshot if in doubt.
+  constexpr std::chrono::seconds nodes_are_back{15};
+  const bool is_in_doubt = begins_alone_ && began_at_ > 0 && since(keeps_since_) < nodes_are_back &&
+                           event.of != table::user && !event.wants_progress;
+  if (serving() && !is_volatile(event.of) && event.from > (is_in_doubt ? began_at_ : table_.index()))
+    await_confirmation(rewinding{event.subscription});
+}
+
+void replica::rewind(subscription_id id) {
+  if (auto snapshot = watches_.rewind(id, table_))
+    out_.emplace_back(std::move(*snapshot));
 }
 
 void replica::on(unsubscribe_event& event) {
@@ -124,8 +138,7 @@ bool replica::answer_write_once(const batch_event& event) {
   return true;
 }
 
-void replica::queue_read(read waiting) {
-  const auto request = std::visit([](const auto& asked) { return asked.request; }, waiting);
+void replica::queue_read(read waiting, request_id request) {
   if (!serving()) {
     std::optional<node_name> primary;
     if (leader_ && *leader_ != self_)
@@ -137,6 +150,10 @@ void replica::queue_read(read waiting) {
     return answer(waiting);
   if (reads_.size() >= options_.max_waiting_reads)
     return refuse(request, store_error::overloaded);
+  await_confirmation(std::move(waiting));
+}
+
+void replica::await_confirmation(read waiting) {
   if (reads_.empty())
     confirms_since_ = time_;
   reads_.push_back({confirm_ + 1, std::move(waiting)});
@@ -187,6 +204,8 @@ void replica::check_confirmation() {
 }
 
 void replica::answer(const read& confirmed) {
+  if (const auto* watcher = std::get_if<rewinding>(&confirmed))
+    return rewind(watcher->subscription);
   if (const auto* scan = std::get_if<scan_event>(&confirmed)) {
     out_.emplace_back(table_.scan(*scan));
     return;
@@ -215,6 +234,8 @@ void replica::apply_committed() {
     work.leases.clear();
     const bool is_awaited = !pending_.empty() && pending_.front().index == applied_.index;
     auto results = apply(entry, work, is_awaited);
+    if (applied_.index == noop_)
+      began_at_ = table_.index();
     keep_lease_times(work);
     out_.emplace_back(apply_action{{slot_, table_.index(), std::exchange(work.mutations, {})}, applied_});
     for (const auto& change : work.records)

@@ -10,6 +10,7 @@
 namespace glocal::store {
 
 void replica::become_primary() {
+  begins_alone_ = !std::exchange(has_been_checked_, true);
   role_ = replica_role::primary;
   epoch_ = view_->view.epoch;
   epochs_->add();

@@ -224,9 +224,9 @@ TEST_CASE("a watch from before the history is told so and given a snapshot") {
   CHECK(compacted.front().what == kind::compacted);
   CHECK(compacted.front().at == 6);
   CHECK(compacted.back().what == kind::snapshot_end);
-  // A watcher that has seen more at another replica keeps what it has.
+  // A watcher that has seen more keeps what it has, until this replica is sure that it is the primary.
   const auto ahead = records(state.step(subscribe_event{3, table::paths, "", 11}));
-  REQUIRE(ahead.size() == 1);
+  REQUIRE(ahead.size() == 1 + compacted.size());
   CHECK((ahead[0].what == kind::resumed && ahead[0].at == 11));
 }
 
@@ -245,6 +245,17 @@ TEST_CASE("a restarted slot resumes watches that saw everything and refuses hist
   CHECK(records(after.step(subscribe_event{2, table::paths, "", 0})).front().what == kind::compacted);
   after.put("b", "1");
   CHECK(only<apply_action>(after.sync()).at(0).write.index == 2);
+}
+
+TEST_CASE("a slot that was rolled back gives a snapshot to a watcher that has seen more") {
+  slot_under_test after{{}, restarted_from({1, {entry{table::paths, "a", "1", 1, 0}}, {}})};
+  const auto writes_since = GENERATE(0, 5);
+  for (int i = 0; i < writes_since; ++i)
+    after.commit(batch_event{1, {put_op{table::user, std::to_string(i), "v"}}});
+  const auto told = records(after.step(subscribe_event{1, table::paths, "", 3}));
+  CHECK(std::ranges::count(told, kind::compacted, &watch_record::what) == 1);
+  CHECK(told.back().what == kind::snapshot_end);
+  CHECK(std::cmp_equal(told.back().at, 1 + writes_since));
 }
 
 TEST_CASE("a lease is persisted with its first entry and forgotten with its last") {

@@ -55,7 +55,7 @@ void watch_hub::unsubscribe(subscription_id id) {
   if (!gone)
     return;
   std::erase(want_progress_, id);
-  const auto& [of, prefix, from] = gone.mapped();
+  const auto& [of, prefix, from, was_ahead] = gone.mapped();
   auto& watched = watched_.at(of);
   const auto watchers = watched.prefixes.find(prefix);
   std::erase(watchers->second, id);
@@ -122,6 +122,22 @@ std::vector<publish_action> watch_hub::reset(const slot_table& state) {
   for (const auto& [id, of] : subscriptions_)
     if (of.from <= state.index())
       out.push_back(snapshot(id, of, state, state.index(), true));
+  return out;
+}
+
+std::optional<publish_action> watch_hub::rewind(subscription_id id, const slot_table& state) {
+  const auto found = subscriptions_.find(id);
+  if (found == subscriptions_.end())
+    return std::nullopt;
+  found->second.from = 0;
+  return snapshot(id, found->second, state, state.index(), true);
+}
+
+std::vector<subscription_id> watch_hub::still_ahead_of(revision at) {
+  std::vector<subscription_id> out;
+  for (auto& [id, of] : subscriptions_)
+    if (std::exchange(of.was_ahead, of.from > at) && of.was_ahead)
+      out.push_back(id);
   return out;
 }
 

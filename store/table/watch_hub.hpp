@@ -46,6 +46,11 @@ public:
   /// Forgets the history: the state was replaced as a whole. Everybody subscribed gets a snapshot of it, but those who
   /// came from a replica that was ahead of it: they wait until this one has caught up.
   [[nodiscard]] std::vector<publish_action> reset(const slot_table& state);
+  /// For a watcher that has seen what this slot never had, as when the store was rolled back: a snapshot of `state`.
+  /// Nothing if it has left.
+  [[nodiscard]] std::optional<publish_action> rewind(subscription_id id, const slot_table& state);
+  /// Those who were ahead of `at` at the last call, and still are.
+  [[nodiscard]] std::vector<subscription_id> still_ahead_of(revision at);
 
   [[nodiscard]] std::size_t subscription_count() const noexcept { return subscriptions_.size(); }
   /// Tables that somebody watches something of.
@@ -57,6 +62,7 @@ private:
     std::string prefix;
     /// Seen elsewhere before it came here.
     revision from = 0;
+    bool was_ahead = false;
   };
   void remember(slot_table::row_change change);
   [[nodiscard]] watch_record record_of(const slot_table::row_change& change) const;
