@@ -66,6 +66,7 @@ public:
   /// As etcd_client::ask. `decode(context&, etcd_client::reply)` returns an optional: nothing asks the next endpoint,
   /// and a value goes to `handle` in the owner.
   template <class Decode, class Handle>
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): they are moved, in a call that depends on the types
   void ask(std::string path, std::string body, std::chrono::milliseconds within, bool once, Decode decode,
            Handle handle) {
     client_->ask(std::move(path), std::move(body), within, once,
