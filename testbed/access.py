@@ -25,6 +25,11 @@ class DhcpClient:
         self._program = self._host.start(*self._command, "eth0")
         self.address = eventually(lambda: noted.read_text().strip(), f"{host} gets a lease", 60)
 
+    def release(self) -> None:
+        """Gives the lease back. The host keeps the address."""
+        self._program.stop()
+        self._host.run(*self._command, "-r", "eth0")
+
     def leave(self) -> None:
         """As when its cable is pulled: the lease is not released."""
         self._program.stop()

@@ -82,10 +82,20 @@ class Machines(Lab):
         """As this machine sees it. Failure if the daemon has ended."""
         return _child_of(self._daemons[daemon])
 
+    def signal_daemon(self, name: str, signal_number: int) -> None:
+        os.kill(self.pid(name), signal_number)
+
     def stop_daemon(self, name: str, signal_number: int = signal.SIGTERM) -> None:
         """Waits for its end."""
-        os.kill(self.pid(name), signal_number)
+        self.signal_daemon(name, signal_number)
         self._daemons[name].wait(60)
+
+    def kill_daemons(self, *names: str) -> None:
+        """All at once, as a power failure does."""
+        for pid in [self.pid(name) for name in names]:
+            os.kill(pid, signal.SIGKILL)
+        for name in names:
+            self._daemons[name].wait(60)
 
     def start_node(self, name: str, machine: str) -> None:
         self.start_daemon(name, machine, self.tools / "glocald", "--config", self.directory / "cluster.yaml", "--node", name,

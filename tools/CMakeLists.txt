@@ -2,7 +2,7 @@
 
 # What is shown, apart from where it comes from.
 set(views glocal/cells.cpp glocal/event_reader.cpp glocal/table.cpp glocal/actors/actor_rows.cpp glocal/actors/actors_view.cpp
-          glocal/flows/traffic_view.cpp glocal/store/fault_tolerance.cpp glocal/store/store_health.cpp
+          glocal/flows/traffic_view.cpp glocal/flows/tuple_search.cpp glocal/store/fault_tolerance.cpp glocal/store/store_health.cpp
           glocal/trace/trace_text.cpp glocal/trace/trace_view.cpp)
 glocal_library(glocal_views SOURCES ${views} LINKS glocal_classify glocal_policy nlohmann_json::nlohmann_json)
 glocal_test(views_test FOLDERS glocal glocal/actors glocal/flows glocal/store glocal/trace LINKS glocal_views)

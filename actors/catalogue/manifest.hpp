@@ -32,6 +32,9 @@ struct change_origin {
   bool operator==(const change_origin&) const = default;
 };
 
+/// Begins the author of the change that copies the cluster file into a new store.
+inline constexpr std::string_view author_of_seed = "cluster file";
+
 /// A descriptor got a version, or that version was removed.
 struct descriptor_event {
   std::uint32_t version = 0;

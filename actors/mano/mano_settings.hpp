@@ -37,7 +37,7 @@ struct mano_settings {
   std::chrono::milliseconds report_patience{30'000};
   path_collector_settings paths{};
   /// What the history of the cluster file's descriptors says.
-  std::function<change_origin()> seed_origin = [] { return change_origin{"cluster file"}; };
+  std::function<change_origin()> seed_origin = [] { return change_origin{std::string{actors::author_of_seed}}; };
 };
 
 } // namespace glocal::actors

@@ -78,6 +78,13 @@ groups:
         annotations:
           summary: "Actor {{ $labels.actor }} of {{ $labels.node }} keeps restarting"
           description: "See glocal actors show {{ $labels.actor }}."
+      - alert: GlocalStoreLostState
+        expr: glocal_edge_lost_by_store > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "The store has lost services or sets that {{ $labels.node }} has"
+          description: "The edge keeps them in force. Restore a backup, load them again, or run glocal store accept."
       - alert: GlocalFlowRecordsLost
         expr: increase(glocal_flow_records_lost_total[5m]) > 0 or increase(glocal_edge_flow_records_dropped_total[5m]) > 0
         labels: {severity: critical}

@@ -42,18 +42,20 @@ enum class set_subject : std::uint8_t { packet, source, destination };
 struct member_change {
   rule_match member;
   bool is_added = true;
+  /// Of a removal: as it was added.
+  bool has_label = false;
 };
 
 class member_table {
 public:
-  /// Calls its argument with each member, once. It may be called twice.
-  using member_source = std::function<void(const std::function<void(const rule_match&)>&)>;
+  /// Calls its argument with each member, once, and whether that has a label. It may be called twice.
+  using member_source = std::function<void(const std::function<void(const rule_match&, bool)>&)>;
 
   /// @param elsewhere sources whose members are left out. @error as forest_classifier::build. Cost: linear.
   [[nodiscard]] static expected<std::shared_ptr<member_table>, build_error>
   make(const member_source& members, std::span<const ip_prefix> elsewhere = {}, const std::stop_token& calls_off = {});
 
-  explicit member_table(std::unique_ptr<rule_table> rules);
+  member_table(std::unique_ptr<rule_table> rules, bool has_subscribers);
 
   /// All changes at once or, on an error, none. REQUIRES: those added are no members, and those removed are.
   [[nodiscard]] expected<void, change_error> apply(std::span<const member_change> changes);
@@ -62,6 +64,9 @@ public:
   /// set's addresses count. REQUIRES: packets.size() == answers.size() <= max_classify_burst.
   void narrow(set_subject subject, std::span<const packet_fields> packets,
               std::span<membership> answers) const noexcept;
+  /// The length of the longest labelled prefix around `source` that can be one subscriber's: a /24 to /31, or a /48 or
+  /// longer. 0 when there is none.
+  [[nodiscard]] std::uint8_t subscriber_length(const ip_address& source) const noexcept;
 
 private:
   /// More than an edge has lcores and workers that look up at once. A further thread would spin for a burst.
@@ -74,6 +79,8 @@ private:
   [[nodiscard]] reader_slot& take_reader() const noexcept;
 
   std::unique_ptr<rule_table> rules_;
+  /// It has had such a prefix; else no lookup is made for one.
+  std::atomic<bool> has_subscribers_;
   mutable std::array<reader_slot, most_readers> readers_;
 };
 

@@ -280,7 +280,7 @@ public:
   }
   /// The same, and the kernel forwards its packets by now.
   connection connect(std::uint32_t path_id, std::uint8_t protocol = ip_protocol::tcp, bool is_v6 = false) {
-    const auto out = decide(path_id, protocol, is_v6);
+    auto out = decide(path_id, protocol, is_v6);
     REQUIRE_FALSE(compare(out.plain(out.entries.front())));
     for (std::uint64_t round = 0; round <= offloader::least_packets / 2; ++round)
       for (const auto& at : out.entries)

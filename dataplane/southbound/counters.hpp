@@ -31,8 +31,8 @@ private:
 
 struct port_counters {
   counter rx_packets, rx_bytes, tx_packets, tx_bytes;
-  /// Flows whose packets enter the switch by this port: on a VNF's `out` arm, those that cross the VNF; twice
-  /// where it rewrites them, as they were and as they are.
+  /// Flows whose packets enter the switch by this port: on a VNF's `out` arm, those that cross the VNF. A closed
+  /// connection is not among them, nor the tuple that a function has made of one.
   counter flows_now;
 };
 
@@ -58,8 +58,8 @@ struct path_counters {
   counter passing;
   /// Flows this edge owns: those of now, and all there ever were.
   counter flows_now, flows;
-  /// Flows this edge has entries for, whoever owns them.
-  counter flows_here;
+  /// Flows this edge has entries for, whoever owns them; and those of them that are closed, or a rewritten one's tuple.
+  counter flows_here, idle_here;
 };
 
 /// All counters of one switch. About 500 KB; construct it on the heap or as a member, never copy it.

@@ -54,6 +54,10 @@ struct eid_route {
   bool is_external = false;
   /// What other edges send here for it leaves by `attached`, whichever locator this edge would choose.
   bool takes_arrivals = false;
+  /// A gateway's own address. Packets from and to it belong to no service, and no host may send from it.
+  bool is_edge_address = false;
+  /// It may be another network, whose replies may come by way of the Internet (RFC 3704 section 2.2).
+  bool is_behind_router = false;
   /// Of shared ones: its port here, also when its traffic goes elsewhere.
   port_id attached = no_port;
   /// The locators that flows are spread over, where there are several; this route is a copy of the first.

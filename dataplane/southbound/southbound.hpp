@@ -89,6 +89,8 @@ struct remove_port {
   port_id id = no_port;
 };
 
+class member_table;
+
 /// The rules of all services of this edge, mirrored *reply* rules included. Flows of no service are classified again.
 struct set_classifier {
   struct tenant_rules {
@@ -100,6 +102,8 @@ struct set_classifier {
     /// Asked at the destination's edge about packets that would pass, with the VLAN of the destination's attachment:
     /// no other edge knows that. Its actions are `reply` and `possible_reply`. Null: there are no such rules.
     classifier_ptr on_delivery{};
+    /// The sets whose members the tenant's services take for subscribers.
+    std::vector<std::shared_ptr<const member_table>> subscribers{};
   };
   /// For the packets of all tenants but those of `by_tenant`.
   classifier_ptr rules;
@@ -301,8 +305,17 @@ enum class packet_in_reason : std::uint8_t {
   possible_reply,
   /// A function here has given a flow on path `spi` a new tuple, whose replies may come to any of several edges:
   /// publish it, and install it.
-  rewritten
+  rewritten,
+  /// From the Internet, with a source that is behind another attachment's router: dropped unless it is a flow's reply.
+  stray_reply
 };
+
+/// Why a packet that was looked up is dropped when its flow is not found.
+[[nodiscard]] constexpr drop_reason reason_without_row(packet_in_reason asked) noexcept {
+  return asked == packet_in_reason::vnf_miss      ? drop_reason::vnf_unknown_flow
+         : asked == packet_in_reason::stray_reply ? drop_reason::spoofed_source
+                                                  : drop_reason::reply_unknown_flow;
+}
 
 struct packet_in {
   packet_in_reason reason = packet_in_reason::rule;
@@ -407,6 +420,10 @@ struct flow_usage {
   flow_counts counts{};
   /// Where that time began, and the last packet; CLOCK_MONOTONIC, nanoseconds.
   std::uint64_t first_ns = 0, last_ns = 0;
+  /// When the flow began at this edge.
+  std::uint64_t began_ns = 0;
+  /// Of its initiator and of its responder; `no_port`: across the overlay.
+  std::array<port_id, 2> ports{no_port, no_port};
 };
 
 /// One lcore has ended a listing.

@@ -388,4 +388,12 @@ ip_address header_source(const std::byte* frame, const parsed_packet& parsed) no
   return out;
 }
 
+std::string describe_packet(const std::byte* frame, const parsed_packet& parsed) {
+  if (!parsed.is_icmp_error)
+    return to_string(parsed.tuple);
+  const auto& to = parsed.tuple.destination;
+  return (to.is_v4() ? "icmp " : "icmp6 ") + to_string(header_source(frame, parsed)) + " > " + to_string(to) +
+         " about " + to_string(parsed.tuple.reversed());
+}
+
 } // namespace glocal::dataplane

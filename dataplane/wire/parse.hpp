@@ -84,4 +84,7 @@ void parse_simple(const std::byte* frame, parsed_packet& out) noexcept;
 /// The source in the IP header, which for an ICMP error is not that of its tuple. REQUIRES: parsed.is_ip().
 [[nodiscard]] ip_address header_source(const std::byte* frame, const parsed_packet& parsed) noexcept;
 
+/// Its tuple, for people. Of an ICMP error: `icmp 192.0.2.77 > 10.1.0.7 about udp 10.1.0.7:4000 > 198.51.100.9:53`.
+[[nodiscard]] std::string describe_packet(const std::byte* frame, const parsed_packet& parsed);
+
 } // namespace glocal::dataplane

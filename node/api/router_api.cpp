@@ -74,7 +74,8 @@ std::vector<learnt_route> routes_in(const tenant_router& router, std::uint32_t t
 
 void add_vrrp_groups(nlohmann::json& to, const tenant_router& router) {
   const auto own = routes_in(router, kernel_routes::own_addresses);
-  const auto problem = router.health().problem;
+  const auto health = router.health();
+  const auto& problem = health.problem;
   for (const auto& on : router.plan().attachments)
     if (const auto& vrrp = on.config->vrrp)
       for (const auto& address : vrrp->addresses)
@@ -85,7 +86,7 @@ void add_vrrp_groups(nlohmann::json& to, const tenant_router& router) {
              {"state", std::ranges::any_of(own, [&](const auto& route) { return route.prefix.address == address; })
                            ? "master"
                            : "backup"},
-             {"priority", router.was_attracting() ? vrrp->priority : 1},
+             {"priority", vrrp_priority(*vrrp, health.mode.announces, health.mode.missing_at(on, address.family))},
              {"problem", problem.empty() ? nlohmann::json{} : nlohmann::json(problem)}});
 }
 

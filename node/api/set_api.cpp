@@ -374,6 +374,7 @@ void add_edge_set_api(api_handlers& to, std::shared_ptr<const set_followers> fol
                     {"partial", state.is_partial},
                     {"builds", state.builds},
                     {"warm_starts", state.warm_starts},
+                    {"lost", state.is_lost},
                     {"problem", state.problem}};
     return set_answer({{"sets", std::move(sets)}, {"room_bytes", followers->room()}});
   };

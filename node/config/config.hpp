@@ -287,6 +287,8 @@ struct flow_record_settings {
   std::vector<endpoint> collectors;
   /// Between two records of a flow that goes on.
   std::chrono::milliseconds interval{60'000};
+  /// One record has both directions (RFC 5103).
+  bool is_biflow = true;
 };
 
 /// How lcores wait for packets: block when idle, or spin.

@@ -126,7 +126,9 @@ syntax<flow_record_settings> flow_record_keys() {
   return mapping<self>(
       "flow_records", "",
       {{"collectors", &self::collectors, collectors, "Each gets every record, as IPFIX over UDP.", required},
-       {"interval", &self::interval, duration(1s, 24h), "How often a flow that goes on gets a record."}});
+       {"interval", &self::interval, duration(1s, 24h), "How often a flow that goes on gets a record."},
+       {"biflow", &self::is_biflow, boolean(),
+        "`false`: each direction gets a record, for collectors that do not read RFC 5103."}});
 }
 
 syntax<flow_settings> flow_keys() {

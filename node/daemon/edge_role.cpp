@@ -58,7 +58,8 @@ dataplane::lcore_config lcore_config_of(const cluster_config& config, const node
 
 runtime::child_spec exporter_child(const node_context& node, const std::shared_ptr<actors::edge_sets>& sets) {
   actors::flow_exporter_settings settings{node.self.name};
-  settings.subscriber_of = std::bind_front(&actors::edge_sets::label_of, sets);
+  settings.subscriber_of = std::bind_front(&actors::edge_sets::label_at, sets);
+  settings.is_biflow = node.config.flow_records.is_biflow;
   for (const auto& collector : node.config.flow_records.collectors)
     settings.collectors.emplace_back(collector.address, collector.port);
   return named_child(actors::edge_names::flow_exporter(node.self.name),
@@ -219,6 +220,7 @@ expected<void, std::string> edge_role::protect_host() {
 }
 
 void edge_role::open_sets(caf::actor_system& system) {
+  shared_->sets->keeps_former_labels = !node_.config.flow_records.collectors.empty();
   sets_ = std::make_shared<set_followers>(set_rows_of({system, node_.transport}), shared_->sets, node_.config,
                                           node_.self, node_.options.data_dir / (node_.self.name + ".sets"));
 }
@@ -270,6 +272,7 @@ child_list edge_role::children() {
                        .directory = node_.directory,
                        .shared = *shared_,
                        .secret_file = secret_file_of(node_),
+                       .services_file = node_.options.data_dir / (node_.self.name + ".services"),
                        .transport = node_.transport,
                        .has_carrier =
                            [this](const dataplane::port_config& port) {
@@ -285,7 +288,8 @@ child_list edge_role::children() {
     }));
     if (!routers_->all().empty())
       all.push_back(named_child(router_actor::name_at(node_.self.name), [this](caf::local_actor& edge) {
-        return edge.spawn<router_actor, caf::detached>(node_.self.name, routers_, shared_->offers, node_.directory);
+        return edge.spawn<router_actor, caf::detached>(node_.self.name, routers_, shared_->offers, node_.client(),
+                                                       node_.directory);
       }));
     return parent.spawn<runtime::supervisor>(name, runtime::supervisor_options{}, std::move(all), node_.directory);
   }));

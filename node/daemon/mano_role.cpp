@@ -21,7 +21,9 @@ child_list mano_role::children() const {
     auto settings = mano_settings_of(node_.config);
     settings.classes = classes_;
     settings.lease = lease_;
-    settings.seed_origin = [this] { return actors::origin_now("cluster file on " + node_.self.name); };
+    settings.seed_origin = [this] {
+      return actors::origin_now(std::string{actors::author_of_seed} + " on " + node_.self.name);
+    };
     return parent.spawn<actors::mano_actor>(std::move(settings), node_.transport, node_.client());
   });
   auto decider = named_child(model::central_decider_name, [this](caf::local_actor& parent) {

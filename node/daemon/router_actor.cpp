@@ -7,19 +7,49 @@
 namespace glocal::node {
 
 router_actor::router_actor(caf::actor_config& config, std::string node, std::shared_ptr<edge_routers> routers,
-                           std::shared_ptr<actors::edge_offers> offers, std::shared_ptr<runtime::directory> directory)
+                           std::shared_ptr<actors::edge_offers> offers, caf::actor store_client,
+                           std::shared_ptr<runtime::directory> directory)
     : runtime::observed_actor{config, "router", name_at(node)}, node_{std::move(node)}, routers_{std::move(routers)},
-      offers_{std::move(offers)}, directory_{std::move(directory)} {}
+      offers_{std::move(offers)}, directory_{std::move(directory)}, store_{*this, std::move(store_client)} {}
 
 caf::behavior router_actor::make_behavior() {
+  watch_delegations();
   step();
-  return {[this](runtime::tick_atom) { step(); }};
+  return caf::message_handler{[this](runtime::tick_atom) { step(); }}.or_else(store_.handler());
+}
+
+void router_actor::watch_delegations() {
+  for (const auto& router : routers_->all())
+    for (auto& follower : router->followers())
+      if (auto* book = follower.delegations())
+        books_.push_back(book);
+  for (auto* book : books_)
+    for (const auto& keys : book->key_prefixes())
+      (void)store_.watch(store::table::sets, keys, [book](const store::watch_event& event) {
+        book->follow(event, std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now()));
+      });
+}
+
+/// What fails is due again at the next step.
+void router_actor::publish_delegations() {
+  for (auto* book : books_) {
+    const auto writes = writing_.contains(book) ? store::batch{} : book->due_writes();
+    if (writes.empty())
+      continue;
+    writing_.insert(book);
+    store_.execute(writes, [this, book, writes](const store::batch_reply& done) {
+      writing_.erase(book);
+      if (done)
+        book->confirm(writes);
+    });
+  }
 }
 
 void router_actor::step() {
   delayed_send(this, std::chrono::milliseconds{50}, runtime::tick_atom_v);
   routers_->step(*offers_);
   tell_next_hops();
+  publish_delegations();
   std::string problem;
   for (const auto& router : routers_->all())
     if (problem.empty())

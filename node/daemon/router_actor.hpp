@@ -3,6 +3,7 @@
 //
 // Threading: it starts processes and waits for BIRD, so it has a thread of its own. State: none that a restart loses.
 
+#include "actors/store/client/actor_store.hpp"
 #include "node/router/edge_routers.hpp"
 #include "runtime/actor/directory.hpp"
 #include "runtime/actor/observed.hpp"
@@ -14,7 +15,8 @@ public:
   [[nodiscard]] static std::string name_at(const std::string& node) { return "edge/" + node + "/router"; }
 
   router_actor(caf::actor_config& config, std::string node, std::shared_ptr<edge_routers> routers,
-               std::shared_ptr<actors::edge_offers> offers, std::shared_ptr<runtime::directory> directory);
+               std::shared_ptr<actors::edge_offers> offers, caf::actor store_client,
+               std::shared_ptr<runtime::directory> directory);
 
   caf::behavior make_behavior() override;
   [[nodiscard]] runtime::state_entries state_summary() const override;
@@ -22,11 +24,17 @@ public:
 private:
   void step();
   void tell_next_hops();
+  void watch_delegations();
+  void publish_delegations();
 
   const std::string node_;
   const std::shared_ptr<edge_routers> routers_;
   const std::shared_ptr<actors::edge_offers> offers_;
   const std::shared_ptr<runtime::directory> directory_;
+  actors::actor_store store_;
+  std::vector<delegation_book*> books_;
+  /// Those with a call under way: a second one could overtake it.
+  std::set<const delegation_book*> writing_;
   /// The switch agent that was told, and what.
   caf::actor_id agent_ = 0;
   std::map<dataplane::port_id, std::shared_ptr<const dataplane::eid_table>> told_;

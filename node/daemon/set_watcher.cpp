@@ -55,7 +55,16 @@ void set_watcher::publish_room() {
 }
 
 runtime::state_entries set_watcher::state_summary() const {
-  return {{"sets", names_.size()}, {"room_bytes", room_.value_or(0)}};
+  runtime::state_list lost, missing;
+  if (const auto followers = followers_.lock()) {
+    for (const auto& [name, state] : followers->states())
+      if (state.is_lost)
+        lost.push_back(name);
+    for (const auto& name : followers->missing())
+      if (!names_.contains(name))
+        missing.push_back(name);
+  }
+  return {{"sets", names_.size()}, {"room_bytes", room_.value_or(0)}, {"lost_sets", lost}, {"missing_sets", missing}};
 }
 
 } // namespace glocal::node

@@ -254,7 +254,7 @@ void make_path_devices(network_editor& to, const vnf_arm& in, const vnf_arm& out
   to.explain("Unknown device type", "a class with 'rewrites' needs macvlans in the kernel; try: modprobe macvlan");
 }
 
-/// The same ways for IPv6. The arms need no address for them: the edge finds them by ARP.
+/// The same ways for IPv6. The edge finds the arms by ARP.
 void make_ipv6_forwarding(network_editor& to, const vnf_arm& in, const vnf_arm& out, std::uint16_t vlans,
                           const arm_prefixes& prefixes) {
   to.set_sysctl("ipv6/conf/all/addr_gen_mode", 1);
@@ -264,8 +264,11 @@ void make_ipv6_forwarding(network_editor& to, const vnf_arm& in, const vnf_arm& 
   const auto edge = parse_ip(edge_link_local).value();
   lead(to, "in", "out", edge, out.edge_mac, table_from_in);
   lead(to, "out", "in", edge, in.edge_mac, table_from_out);
-  // For what it says itself, as make_own_routes().
-  to.add_address("lo", {prefixes.ipv6_of(in.vnf_address), 128});
+  // For what it says itself, as make_own_routes(); and `redirect` takes an address of the arm that a packet came by.
+  for (const auto& [name, arm] : {std::pair<std::string, const vnf_arm&>{"in", in}, {"out", out}}) {
+    to.set_sysctl("ipv6/conf/" + name + "/accept_dad", 0);
+    to.add_address(name, {prefixes.ipv6_of(arm.vnf_address), 128});
+  }
   to.add_default_route("in", edge);
   for (std::uint16_t vlan = 1; vlan <= vlans; ++vlan)
     lead_path(to, vlan, edge, edge);

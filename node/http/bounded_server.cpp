@@ -10,6 +10,7 @@
 #include <cstring>
 #include <deque>
 #include <list>
+#include <map>
 #include <optional>
 #include <utility>
 
@@ -31,6 +32,9 @@ constexpr std::size_t stack_bytes = std::size_t{8} << 20;
 /// Set while the accepting thread itself has to turn a connection away.
 thread_local bool too_many = false;
 
+/// Of the connection that this thread serves.
+thread_local std::atomic<bool>* is_trusted_here = nullptr;
+
 /// What a handler handed its connection to.
 thread_local std::shared_ptr<event_stream> taken;
 
@@ -38,10 +42,14 @@ thread_local std::shared_ptr<event_stream> taken;
 /// them at once and takes whatever comes; this one turns away what is too much.
 class bounded_queue : public httplib::TaskQueue {
 public:
-  bounded_queue(std::size_t threads, std::size_t most) : most_threads_{threads}, most_{most} {}
+  /// @param waits for room, because some of those that it has taken are about to end.
+  bounded_queue(std::size_t threads, std::size_t most, bool waits)
+      : most_threads_{threads}, most_{most}, waits_{waits} {}
 
   void enqueue(std::function<void()> serve) override {
     std::unique_lock lock{mutex_};
+    if (waits_)
+      room_.wait_for(lock, std::chrono::seconds{1}, [this] { return open_ < most_; });
     if (open_ >= most_) {
       lock.unlock();
       too_many = true;
@@ -95,12 +103,14 @@ private:
       serve();
       lock.lock();
       --open_;
+      room_.notify_one();
     }
   }
 
   const std::size_t most_threads_, most_;
+  const bool waits_;
   std::mutex mutex_;
-  std::condition_variable work_;
+  std::condition_variable work_, room_;
   /// Guarded by mutex_. Connections taken and not ended, those that wait, threads that do.
   std::size_t open_ = 0, idle_ = 0;
   std::deque<std::function<void()>> jobs_;
@@ -280,7 +290,10 @@ void ignore_unbounded_wishes(httplib::Request& request) {
 bounded_server::bounded_server(const limits& bounds, event_streams* streams) : limits_{bounds}, streams_{streams} {
   widen_stacks(stack_bytes);
   set_payload_max_length(limits_.max_body_bytes);
-  new_task_queue = [this] { return new bounded_queue{limits_.threads, limits_.max_connections}; };
+  new_task_queue = [this] {
+    const std::size_t spare = limits_.has_strangers ? 8 : 0; // for those that come to take a stranger's place
+    return new bounded_queue{limits_.threads + spare, limits_.max_connections + spare, limits_.has_strangers};
+  };
   // What its answers say of the connection.
   set_keep_alive_max_count(limits_.max_requests_per_connection);
   set_keep_alive_timeout(std::chrono::duration_cast<std::chrono::seconds>(limits_.idle_time).count());
@@ -295,8 +308,8 @@ bounded_server::~bounded_server() {
   {
     const std::lock_guard lock{mutex_};
     ending_ = true;
-    for (const auto sock : open_)
-      ::shutdown(sock, SHUT_RDWR);
+    for (const auto& each : open_)
+      ::shutdown(each.sock, SHUT_RDWR);
   }
   stop();
   if (acceptor_.joinable())
@@ -349,28 +362,53 @@ void bounded_server::hand_over(std::shared_ptr<event_stream> stream) {
   taken = std::move(stream);
 }
 
+void bounded_server::trust() {
+  if (is_trusted_here != nullptr)
+    *is_trusted_here = true;
+}
+
+bool bounded_server::make_room() {
+  std::map<ip_address, std::size_t> strangers;
+  for (const auto& each : open_)
+    strangers[each.peer] += each.is_trusted || each.has_given_way ? 0 : 1;
+  const auto rank = [&](const open_connection& one) {
+    return one.is_trusted || one.has_given_way ? 0 : strangers.at(one.peer);
+  };
+  const auto victim = std::ranges::max_element(open_, {}, rank);
+  if (victim == open_.end() || rank(*victim) == 0)
+    return false;
+  victim->has_given_way = true;
+  ::shutdown(victim->sock, SHUT_RDWR);
+  return true;
+}
+
 bool bounded_server::process_and_close_socket(socket_t sock) {
-  api_socket connection{sock, too_many ? nullptr : certificate_};
-  if (too_many) {
+  std::unique_lock lock{mutex_};
+  const auto staying = static_cast<std::size_t>(std::ranges::count(open_, false, &open_connection::has_given_way));
+  const bool has_room = !too_many && (!limits_.has_strangers || staying < limits_.max_connections || make_room());
+  api_socket connection{sock, has_room ? certificate_ : nullptr};
+  if (!has_room) {
+    lock.unlock();
     if (!certificate_) // a handshake would keep this thread from accepting
       say(connection, "503 Service Unavailable", "too many connections at once; try again");
-  } else {
-    {
-      const std::lock_guard lock{mutex_};
-      if (!ending_)
-        open_.insert(sock);
-    }
-    const bool ours = serve(connection);
-    {
-      const std::lock_guard lock{mutex_};
-      open_.erase(sock);
-    }
-    if (!ours) {
-      streams_->attach(std::exchange(taken, nullptr), std::move(connection));
-      return true;
-    }
+    connection.end_sending();
+    return true;
   }
-  connection.end_sending();
+  const auto own = open_.emplace(open_.end());
+  own->sock = sock;
+  if (socket_address peer; limits_.has_strangers && ::getpeername(sock, peer.get(), &peer.size) == 0)
+    own->peer = address_in(peer.get());
+  lock.unlock();
+  is_trusted_here = &own->is_trusted;
+  const bool ours = serve(connection);
+  is_trusted_here = nullptr;
+  lock.lock();
+  open_.erase(own);
+  lock.unlock();
+  if (ours)
+    connection.end_sending();
+  else
+    streams_->attach(std::exchange(taken, nullptr), std::move(connection));
   return true;
 }
 

@@ -1,7 +1,8 @@
 #pragma once
 // An HTTP server for strangers: cpp-httplib's, with bounds on everything one who connects can take.
 //
-//   connections at once     max_connections; further ones get 503, or with TLS are hung up on
+//   connections at once     max_connections; further ones get 503, or with TLS are hung up on. With
+//                           has_strangers, a connection that has shown no token gives way instead
 //   a request               max_head_bytes of headers, max_body_bytes of body, whole within request_time
 //   between two requests    idle_time, at most max_requests_per_connection; a handshake is part of the first wait
 //   an answer               write_grace, then at least min_write_rate
@@ -20,11 +21,12 @@
 
 #include <httplib.h>
 
+#include <atomic>
 #include <chrono>
 #include <filesystem>
+#include <list>
 #include <memory>
 #include <mutex>
-#include <set>
 #include <string>
 #include <thread>
 
@@ -40,6 +42,8 @@ public:
     std::size_t max_requests_per_connection = 100;
     std::chrono::milliseconds request_time{5000}, idle_time{5000}, write_grace{10000};
     std::size_t min_write_bytes_per_s = std::size_t{64} << 10;
+    /// Handlers call trust().
+    bool has_strangers = false;
   };
 
   bounded_server() : bounded_server{limits{}} {}
@@ -57,8 +61,20 @@ public:
 
   /// By a handler: this request's connection is `stream`'s from now on, whatever the handler answers.
   static void hand_over(std::shared_ptr<event_stream> stream);
+  /// By a handler: this request's connection is no stranger's.
+  static void trust();
 
 private:
+  struct open_connection {
+    socket_t sock;
+    ip_address peer;
+    std::atomic<bool> is_trusted = false;
+    bool has_given_way = false;
+  };
+
+  /// Ends the oldest stranger's connection of the address that has the most. False when there is none.
+  /// REQUIRES: mutex_ is held.
+  bool make_room();
   bool process_and_close_socket(socket_t sock) override;
   /// False when the socket was handed over.
   bool serve(api_socket& connection);
@@ -70,7 +86,7 @@ private:
   std::thread acceptor_;
   std::mutex mutex_;
   /// Guarded by mutex_: so that the end does not wait for slow clients.
-  std::set<socket_t> open_;
+  std::list<open_connection> open_;
   bool ending_ = false;
 };
 

@@ -215,8 +215,10 @@ void guard(httplib::Server& http, const tcp_access& access) {
     const auto header = [&](const char* name) { return request.get_header_value(name); };
     const auto host = header("Host"), origin = header("Origin"), authorization = header("Authorization");
     const auto role = authorize({request.method, host, origin, authorization, request.path}, access.tokens);
-    if (role)
+    if (role) {
+      bounded_server::trust();
       return httplib::Server::HandlerResponse::Unhandled;
+    }
     const auto& denial = role.error();
     if (access.refused)
       access.refused->note(refusals::api_request, request.remote_addr,
@@ -237,7 +239,7 @@ http_api::http_api(std::filesystem::path socket, const api_handlers& handlers, s
   server_->local = std::make_unique<bounded_server>(bounded_server::limits{}, &server_->streams);
   add_routes(*server_->local, handlers, server_->streams, {"", server_->routine_changes});
   if (tcp_) {
-    server_->tcp = std::make_unique<bounded_server>(bounded_server::limits{}, &server_->streams);
+    server_->tcp = std::make_unique<bounded_server>(bounded_server::limits{.has_strangers = true}, &server_->streams);
     add_routes(*server_->tcp, handlers, server_->streams, {"write token from ", server_->routine_changes});
     guard(*server_->tcp, *tcp_);
   }

@@ -387,6 +387,24 @@ TEST_CASE("connections beyond the limit are told so, and those within it are ser
   CHECK_THAT(third.rest(), Catch::StartsWith("HTTP/1.1 200 "));
 }
 
+TEST_CASE("at the limit, the oldest connection that has shown no token gives way") {
+  bounded_server server{{.threads = 2, .max_connections = 2, .has_strangers = true}};
+  server.Get("/", [](const httplib::Request& request, httplib::Response&) {
+    if (request.has_header("Authorization"))
+      bounded_server::trust();
+  });
+  const auto port = server.start(endpoint{parse_ip("127.0.0.1").value(), 0}).value();
+  httplib::Client known{"127.0.0.1", port}, other{"127.0.0.1", port}, stranger{"127.0.0.1", port};
+  for (auto* each : {&known, &stranger, &other})
+    each->set_keep_alive(true);
+  const httplib::Headers token{{"Authorization", "Bearer token"}};
+  REQUIRE(known.Get("/", token)->status == 200);
+  REQUIRE(stranger.Get("/")->status == 200);
+  CHECK(other.Get("/", token)->status == 200);
+  CHECK_THAT(raw_client{port}.rest(), Catch::StartsWith("HTTP/1.1 503 "));
+  CHECK(known.Get("/", token)->status == 200);
+}
+
 TEST_CASE("the Unix socket refuses nobody of many who connect at once, and can't wait") {
   scratch directory;
   bounded_server server;

@@ -302,7 +302,7 @@ const dataplane::port_config* edge_replay::parts::arrival_port(byte_view frame, 
   dataplane::parsed_packet parsed;
   const auto bad = dataplane::parse(frame, parsed);
   if (parsed.tuple != five_tuple{})
-    out.key = to_string(parsed.tuple);
+    out.key = dataplane::describe_packet(frame.data(), parsed);
   if (!options.port.empty())
     return border.named(options.port);
   if (!bad && dataplane::is_neighbour_message(parsed)) {

@@ -11,6 +11,7 @@
 #include "actors/edge/vnf/vnf_host.hpp"
 #include "base/hash.hpp"
 #include "base/os/processors.hpp"
+#include "node/config/config_routing.hpp"
 #include "node/config/flow_sizing.hpp"
 
 #include <algorithm>
@@ -64,9 +65,39 @@ void watch_locators(const edge_surroundings& here, actors::link_prober_settings&
     if (!attachment.is_shared)
       continue;
     const auto& port = *std::ranges::find(here.ports.ports, attachment.port, &dataplane::port_config::id);
-    settings.uplinks.push_back({attachment.name, port.id, port.via_v4.value_or(port.via_v6.value_or(ip_address{})),
-                                [has_carrier = here.has_carrier, port] { return has_carrier(port); }});
+    const auto& config = *std::ranges::find(here.self.attachments, attachment.name, &attachment_config::name);
+    std::vector<ip_address> routers;
+    for (const auto& router : {port.via_v4, port.via_v6})
+      if (router)
+        routers.push_back(*router);
+    settings.uplinks.push_back(
+        {{config.name, config.tenant, config.is_border(), alternatives_to(here.config, here.self, config)},
+         port.id,
+         std::move(routers),
+         [has_carrier = here.has_carrier, port] { return has_carrier(port); }});
   }
+}
+
+actors::fixed_places fixed_places_of(const cluster_config& config) {
+  actors::fixed_places out;
+  std::set<actors::tenant_eid> on_several;
+  for (const auto* edge : config.nodes_with(role::edge))
+    for (const auto& attachment : edge->attachments) {
+      for (const auto& gateway : attachment.gateways) {
+        const actors::tenant_eid own{attachment.tenant, ip_prefix::make(gateway.address, gateway.address.bits())};
+        const auto has_it = [&](const ip_prefix& prefix) { return prefix.contains(gateway.address); };
+        if (!is_v6_link_local(gateway.address) && std::ranges::any_of(attachment.prefixes, has_it) &&
+            !out.edge_addresses.insert({own, {edge->name, attachment.name, edge->underlay->rloc.address}}).second)
+          on_several.insert(own);
+      }
+      for (const auto& prefix : attachment.prefixes)
+        if (router_of(attachment, prefix.address.family) &&
+            std::ranges::count(attachment.gateways, prefix, &interface_address::subnet) == 0)
+          out.behind_routers.emplace(attachment.tenant, prefix);
+    }
+  for (const auto& address : on_several)
+    out.edge_addresses.erase(address);
+  return out;
 }
 
 } // namespace
@@ -117,6 +148,7 @@ std::vector<runtime::child_spec> edge_children(edge_surroundings in) {
     // The rest is for those that are being asked about.
     settings.most_paths = here->config.flow.paths - here->config.flow.paths / 8;
     settings.attachments = here->ports.attachments;
+    settings.places = fixed_places_of(here->config);
     settings.most_visitors = here->config.flow.neighbours;
     settings.flow_capacity = here->config.flow.capacity;
     settings.decision_deadline = here->config.flow.hold_timeout;
@@ -142,6 +174,7 @@ std::vector<runtime::child_spec> edge_children(edge_surroundings in) {
     settings.decision_deadline = here->config.flow.hold_timeout;
     settings.rloc = here->self.underlay->rloc.address;
     settings.transport = here->transport;
+    settings.services_file = here->services_file;
     settings.presumed_services = here->config.services;
     if (shares_prefixes(here->ports))
       settings.flows_outlive = std::max(here->config.flow.established_timeout, here->config.flow.idle_timeout);
@@ -163,6 +196,7 @@ std::vector<runtime::child_spec> edge_children(edge_surroundings in) {
     actors::path_keeper_settings settings{here->shared};
     settings.node = here->self.name;
     settings.seed = hash_text(here->self.name, here->lease);
+    settings.transport = here->transport;
     return parent.spawn<actors::path_keeper>(settings, here->fast_path.statistics(), here->client(), here->directory);
   });
   add(actors::edge_names::instance_mover(name), [here](caf::local_actor& parent, const caf::actor&) {

@@ -35,6 +35,8 @@ struct edge_surroundings {
   actors::edge_shared_state shared;
   /// Where the cluster secret is kept. Empty where the switch has one of its own for good.
   std::filesystem::path secret_file{};
+  /// As of actors::service_memory.
+  std::filesystem::path services_file{};
   /// Off where nothing blocks and time is virtual.
   bool has_threads = true;
   /// Off where functions and the other edges' switches are imagined.

@@ -1,7 +1,9 @@
 #include "node/roles/node_rights.hpp"
 
+#include "actors/edge/vnf/vnf_host.hpp"
 #include "actors/model/catalogue_keys.hpp"
 #include "actors/model/central_decision.hpp"
+#include "actors/model/delegated_prefix.hpp"
 #include "actors/model/keys.hpp"
 #include "actors/model/move_request.hpp"
 #include "actors/model/reload_notice.hpp"
@@ -32,7 +34,8 @@ bool edge_writes(std::string_view node, const store::operation_view& write) {
   case store::table::paths:
   case store::table::status:
   case store::table::mappings: return true;
-  case store::table::sets: return write.key == model::keys::set_room(node);
+  case store::table::sets:
+    return write.key == model::keys::set_room(node) || write.key.starts_with(model::delegated_prefix::all);
   case store::table::links:
     return is_under(write.key, "", node) || is_under(write.key, model::keys::all_shared_links, node);
   case store::table::catalogue:
@@ -127,6 +130,8 @@ bool node_rights::may_send(const std::string& node, std::string_view actor, std:
     return true;
   if (actor == model::central_decider_name) // it only answers, and changes nothing
     return is_among(roles_of(node), role::edge);
+  if (kind == actors::mano_kind::provisional_path && actor.starts_with("edge/") && actor.ends_with("/paths"))
+    return is_among(roles_of(node), role::edge); // which may write paths anyway
   // Orders to an edge's actors run commands there. The store's other actors, its clients too, believe what they hear.
   return is_among(roles_of(node), actor.starts_with("edge/") ? role::mano : role::store);
 }

@@ -1,5 +1,6 @@
 #include "node/roles/node_rights.hpp"
 
+#include "actors/edge/vnf/vnf_host.hpp"
 #include "node/refusals.hpp"
 #include "store/api/own_lease.hpp"
 #include "store/protocol/codec.hpp"
@@ -67,6 +68,7 @@ TEST_CASE("a node writes what its roles need, and nothing else") {
                                            {table::placement, "placement", "s"},
                                            {table::placement, "confirmed/e", "s e", "s m e"},
                                            {table::placement, "reload/e", "s e"},
+                                           {table::sets, "delegated/0/2001:db8::/48/2001:db8::/56", "s m e el new"},
                                            {table{99}, "k", "s"}}) {
     INFO(static_cast<int>(each.in) << ' ' << each.key);
     const auto writers = [&](write_kind what) {
@@ -126,8 +128,8 @@ TEST_CASE("only store nodes speak for the store, and only a MANO gives orders to
     CHECK(senders("store") == (is_of_clients ? "s m e l el new" : "s"));
     for (const auto* actor : {"store/client", "store/embedded-register", "store/placement", "store/shard/0", "mano"})
       CHECK(senders(actor) == "s");
-    for (const auto* actor : {"edge/e/vnfs", "edge/e/paths"})
-      CHECK(senders(actor) == "m");
+    CHECK(senders("edge/e/vnfs") == "m");
+    CHECK(senders("edge/e/paths") == (kind == actors::mano_kind::provisional_path ? "e el new" : "m"));
     CHECK(senders("mano/decider") == "e el new");
   }
 }

@@ -44,8 +44,20 @@ std::string table_of(const routed_attachment& on, const bgp_config& bgp, ip_fami
                      version_of(family), on.interface, on.table, routes);
 }
 
+/// Statements of an export filter that make a neighbour prefer the edge that misses the fewest groups.
+std::string less_preferred(const bgp_config& bgp, std::uint32_t peer_as, unsigned groups) {
+  constexpr unsigned most_groups = 3, prepends_for_each = 3;
+  groups = std::min(groups, most_groups);
+  if (groups > 0 && peer_as == bgp.local_as)
+    return fmt::format("bgp_local_pref = {};", most_groups + 1 - groups);
+  std::string out;
+  for (unsigned i = 0; i < groups * prepends_for_each; ++i)
+    out += fmt::format("bgp_path.prepend({}); ", bgp.local_as);
+  return out;
+}
+
 std::string session_of(const router_plan& plan, const routed_attachment& on, const bgp_config& bgp, std::size_t index,
-                       const std::string& password) {
+                       const std::string& password, const bgp_mode& mode) {
   const auto& peer = bgp.neighbours[index];
   const auto family = peer.address.family;
   std::vector<prefix_range> own;
@@ -74,6 +86,7 @@ std::string session_of(const router_plan& plan, const routed_attachment& on, con
     }};
     export filter {{
       if source != RTS_STATIC then reject;
+      {preference}
       {export}
       accept;
     }};
@@ -88,6 +101,7 @@ std::string session_of(const router_plan& plan, const routed_attachment& on, con
                      fmt::arg("password", password), fmt::arg("version", version_of(family)),
                      fmt::arg("most", bgp.max_routes), fmt::arg("is_own", is_in(own, family)),
                      fmt::arg("is_accepted", is_in(bgp.accept, family)), fmt::arg("import", bgp.snippets.import_filter),
+                     fmt::arg("preference", less_preferred(bgp, peer.as, mode.missing_at(on, family).groups)),
                      fmt::arg("export", bgp.snippets.export_filter), fmt::arg("session", bgp.snippets.session));
 }
 
@@ -101,14 +115,33 @@ std::string vrrp_instance(const routed_attachment& on, const vrrp_config& vrrp, 
     }
   if (!first)
     return {};
-  return fmt::format("vrrp_instance {0}_v{1} {{\n  interface {0}\n  mcast_src_ip {2}\n  virtual_router_id {3}\n"
+  return fmt::format("track_file {7} {{\n  file {8}/{7}\n  weight -1\n}}\n"
+                     "vrrp_instance {0}_v{1} {{\n  interface {0}\n  mcast_src_ip {2}\n  virtual_router_id {3}\n"
                      "  priority {4}\n  advert_int {5:.2f}\n  virtual_ipaddress {{\n{6}  }}\n"
-                     "  track_file {{\n    unfit\n  }}\n}}\n",
+                     "  track_file {{\n    {7}\n  }}\n}}\n",
                      on.interface, version_of(family), to_string(on.own_address_for(*first)), unsigned{vrrp.id},
-                     unsigned{vrrp.priority}, std::chrono::duration<double>{vrrp.interval}.count(), addresses);
+                     unsigned{vrrp.priority}, std::chrono::duration<double>{vrrp.interval}.count(), addresses,
+                     penalty_file(on, family), daemons_directory);
 }
 
 } // namespace
+
+actors::missing_reach bgp_mode::missing_at(const routed_attachment& on, ip_family family) const {
+  const auto found = missing.find({on.interface, family});
+  return found != missing.end() ? found->second : actors::missing_reach{};
+}
+
+unsigned vrrp_priority(const vrrp_config& vrrp, bool wants_traffic, actors::missing_reach missing) {
+  constexpr unsigned least_whole = 10, most_groups = 8;
+  if (!wants_traffic || missing.is_isolated)
+    return 1;
+  return missing.groups == 0 ? vrrp.priority
+                             : std::min<unsigned>(vrrp.priority, least_whole - std::min(missing.groups, most_groups));
+}
+
+std::string penalty_file(const routed_attachment& on, ip_family family) {
+  return fmt::format("{}_v{}_penalty", on.interface, version_of(family));
+}
 
 expected<std::string, std::string> bird_password(const std::string& file) {
   if (file.empty())
@@ -124,7 +157,7 @@ expected<std::string, std::string> bird_password(const std::string& file) {
   return "password \"" + *password + "\";";
 }
 
-expected<std::string, std::string> bird_file(const router_plan& plan, bgp_mode mode) {
+expected<std::string, std::string> bird_file(const router_plan& plan, const bgp_mode& mode) {
   std::string bfd, protocols;
   for (const auto& on : plan.attachments) {
     const auto& bgp = on.config->bgp;
@@ -133,12 +166,12 @@ expected<std::string, std::string> bird_file(const router_plan& plan, bgp_mode m
     if (bgp->bfd.count() != 0)
       bfd += bfd_interface(on, bgp->bfd, mode.is_patient);
     for (const auto family : {ip_family::v4, ip_family::v6})
-      protocols += table_of(on, *bgp, family, mode.announces);
+      protocols += table_of(on, *bgp, family, mode.announces && !mode.missing_at(on, family).is_isolated);
     for (std::size_t i = 0; i < bgp->neighbours.size(); ++i) {
       const auto password = bird_password(bgp->neighbours[i].password_file);
       if (!password)
         return unexpected{password.error()};
-      protocols += session_of(plan, on, *bgp, i, *password);
+      protocols += session_of(plan, on, *bgp, i, *password, mode);
     }
   }
   if (protocols.empty())
@@ -154,12 +187,10 @@ std::string keepalived_file(const router_plan& plan) {
       instances += vrrp_instance(on, *vrrp, ip_family::v4) + vrrp_instance(on, *vrrp, ip_family::v6);
   if (instances.empty())
     return {};
-  // An unfit edge stays in the election: where no edge is fit, one is the gateway all the same. A master that
-  // yields says so, or the winner of two would not know that hosts have to be told again.
-  return fmt::format("global_defs {{\n  vrrp_version 3\n  max_auto_priority -1\n  vrrp_garp_master_delay 1\n"
-                     "  vrrp_garp_master_repeat 2\n  vrrp_higher_prio_send_advert true\n}}\ntrack_file unfit {{\n  "
-                     "file {}\n  weight -253\n}}\n{}",
-                     unfit_file, instances);
+  // A master that yields says so, or the winner of two would not know that hosts have to be told again.
+  return "global_defs {\n  vrrp_version 3\n  max_auto_priority -1\n  vrrp_garp_master_delay 1\n"
+         "  vrrp_garp_master_repeat 2\n  vrrp_higher_prio_send_advert true\n}\n" +
+         instances;
 }
 
 std::string dnsmasq_file(const router_plan& plan) {

@@ -1,36 +1,61 @@
 #pragma once
-// Reads the DHCPv6 replies that the relay sends to its clients, for the prefixes that they delegate (RFC 8987).
+// Reads the DHCPv6 messages that pass the relay, for the prefixes that they delegate and release (RFC 8987). A client
+// may be behind further relays; its prefix is then routed to the nearest one.
 //
-// Threading: one thread at a time, in any namespace. Source: RFC 8415 sections 21.21 and 21.22.
+// Threading: one thread at a time, in any namespace. Source: RFC 8415 sections 9, 21.21 and 21.22.
 
 #include "base/bytes.hpp"
 #include "node/router/kernel_routes.hpp"
 
+#include <deque>
+
 namespace glocal::node {
 
 struct delegation {
-  /// The next hop is the client.
+  /// The next hop is the client, or its relay.
   learnt_route route;
-  /// 0: it is taken back.
+  /// 0: it is taken back, or released.
   std::chrono::seconds lifetime{0};
-  /// The kernel's number for the client's interface.
-  unsigned interface = 0;
+  /// A hash of its DUID.
+  std::uint64_t client = 0;
 };
 
-/// Those of a frame that is a DHCPv6 Reply to a client; none of any other.
-[[nodiscard]] std::vector<delegation> read_delegations(byte_view frame);
+struct dhcp6_message {
+  enum class kind : std::uint8_t { other, reply, release };
+
+  kind what = kind::other;
+  std::uint32_t transaction = 0;
+  std::uint64_t client = 0;
+  std::vector<delegation> prefixes{};
+};
+
+/// The Reply in a frame that goes to a client, or the Release in one that comes from there.
+[[nodiscard]] dhcp6_message read_dhcp6(byte_view frame, bool is_to_client);
+
+/// A Release counts when the server has answered it.
+class delegation_reader {
+public:
+  /// What changes by this message.
+  [[nodiscard]] std::vector<delegation> read(dhcp6_message message);
+
+private:
+  std::deque<dhcp6_message> unanswered_;
+};
 
 class delegation_watch {
 public:
   /// @error for the operator.
   [[nodiscard]] static expected<delegation_watch, std::string> open(const std::string& network_namespace,
                                                                     const std::string& interface);
-  /// Those that have left by the interface since the last call.
+  /// Those that have passed the interface since the last call.
   [[nodiscard]] std::vector<delegation> take();
+  /// The kernel's number for it.
+  [[nodiscard]] unsigned interface() const noexcept { return interface_; }
 
 private:
   descriptor socket_;
   unsigned interface_ = 0;
+  delegation_reader reader_;
 };
 
 } // namespace glocal::node

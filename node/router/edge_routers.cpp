@@ -1,5 +1,6 @@
 #include "node/router/edge_routers.hpp"
 
+#include "base/os/directories.hpp"
 #include "node/router/router_namespace.hpp"
 
 #include <algorithm>
@@ -20,6 +21,11 @@ edge_routers::open(const cluster_config& config, const node_config& self, const 
     if (const auto name = router_namespace_name(config, self, former.path().filename());
         std::ranges::count(plans, name, &router_plan::network_namespace) == 0)
       remove_router_namespace(name, former.path());
+  // The daemons run under another user, so their files, with passwords, are readable for all who get there.
+  if (!plans.empty())
+    if (const auto failure = create_durable_directories(directory))
+      return unexpected{directory.string() + ": " + failure.message()};
+  std::filesystem::permissions(directory, std::filesystem::perms::owner_all, none);
   auto out = std::make_shared<edge_routers>();
   for (auto& plan : plans) {
     const auto own = directory / std::to_string(plan.tenant);

@@ -7,11 +7,17 @@
 
 namespace glocal::node {
 
-bool is_vrrp_master(const attachment_config& attachment, const std::vector<learnt_route>& own) {
-  return attachment.vrrp && std::ranges::any_of(own, [&](const learnt_route& route) {
-           return std::ranges::count(attachment.vrrp->addresses, route.prefix.address) > 0;
-         });
+namespace {
+
+/// By IP version, whether the edge has the shared addresses. @param own kernel_routes::own_addresses.
+std::map<ip_family, bool> is_vrrp_master(const vrrp_config& vrrp, const std::vector<learnt_route>& own) {
+  std::map<ip_family, bool> out;
+  for (const auto& shared : vrrp.addresses)
+    out[shared.family] |= std::ranges::any_of(own, [&](const auto& route) { return route.prefix.address == shared; });
+  return out;
 }
+
+} // namespace
 
 expected<route_follower, std::string> route_follower::open(const router_plan& plan, const routed_attachment& on) {
   route_follower out{plan, on};
@@ -20,6 +26,7 @@ expected<route_follower, std::string> route_follower::open(const router_plan& pl
     if (!watch)
       return unexpected{watch.error()};
     out.delegations_ = std::move(*watch);
+    out.book_.emplace(plan.tenant, on.config->prefixes);
   }
   return out;
 }
@@ -29,7 +36,7 @@ void route_follower::follow(kernel_routes& kernel, bool has_changed, actors::edg
   route_delegations(kernel);
   if (has_changed && attachment.vrrp)
     if (const auto own = kernel.read(kernel_routes::own_addresses))
-      offers.set_usable(attachment.name, "VRRP backup", is_vrrp_master(attachment, *own));
+      offers.set_usable(attachment.name, "VRRP backup", is_vrrp_master(*attachment.vrrp, *own));
   is_outdated_ |= has_changed;
   const auto began = std::chrono::steady_clock::now();
   if (!is_outdated_ || began < next_reading_)
@@ -45,14 +52,14 @@ void route_follower::follow(kernel_routes& kernel, bool has_changed, actors::edg
   next_reading_ = began + 5 * (std::chrono::steady_clock::now() - began);
 }
 
-/// Other edges send here only what is in the attachment's prefixes.
 void route_follower::route_delegations(kernel_routes& kernel) {
-  if (!delegations_)
+  if (!delegations_ || !book_)
     return;
-  for (const auto& [route, lifetime, interface] : delegations_->take())
-    if (std::ranges::any_of(on_->config->prefixes,
-                            [prefix = route.prefix](const auto& own) { return own.contains(prefix); }))
-      kernel.lease(on_->table, route, interface, lifetime);
+  const auto now = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
+  for (const auto& seen : delegations_->take())
+    book_->note(seen, now);
+  for (const auto& changed : book_->take_routes(now))
+    kernel.lease(on_->table, changed.route, delegations_->interface(), changed.lifetime);
 }
 
 void route_follower::use(std::vector<learnt_route> exceptions) {

@@ -6,13 +6,10 @@
 
 #include "actors/edge/shared/edge_offers.hpp"
 #include "dataplane/southbound/eid_table.hpp"
-#include "node/router/delegations.hpp"
+#include "node/router/delegation_book.hpp"
 #include "node/router/router_plan.hpp"
 
 namespace glocal::node {
-
-/// Whether the edge has the attachment's shared addresses. @param own kernel_routes::own_addresses.
-[[nodiscard]] bool is_vrrp_master(const attachment_config& attachment, const std::vector<learnt_route>& own);
 
 class route_follower {
 public:
@@ -24,6 +21,8 @@ public:
   [[nodiscard]] dataplane::port_id port() const noexcept { return on_->port; }
   /// For port_config::next_hops; another pointer after each change.
   [[nodiscard]] const std::shared_ptr<const dataplane::eid_table>& next_hops() const noexcept { return next_hops_; }
+  /// For the caller to connect with the store. Null without a DHCPv6 relay.
+  [[nodiscard]] delegation_book* delegations() noexcept { return book_ ? &*book_ : nullptr; }
 
 private:
   route_follower(const router_plan& plan, const routed_attachment& on) : plan_{&plan}, on_{&on} {}
@@ -33,6 +32,7 @@ private:
   const router_plan* plan_;
   const routed_attachment* on_;
   std::optional<delegation_watch> delegations_;
+  std::optional<delegation_book> book_;
   bool is_outdated_ = true;
   std::chrono::steady_clock::time_point next_reading_;
   std::vector<learnt_route> exceptions_;

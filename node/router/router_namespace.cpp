@@ -57,6 +57,8 @@ expected<void, std::string> add_control_links(const router_plan& plan) {
   return edit_namespace(plan.network_namespace, [&](network_editor& inside) {
     // A new namespace inherits these from the machine.
     inside.set_sysctl("ipv4/ip_forward", 0);
+    // BIRD lets the kernel choose BFD's source port (RFC 5881 section 4). This sets the lower end alone.
+    inside.set_sysctl("ipv4/ip_local_port_range", 49152);
     inside.set_sysctl("ipv4/conf/all/rp_filter", 0);
     inside.set_sysctl("ipv4/igmp_link_local_mcast_reports", 0);
     for (const auto& on : plan.attachments) {
@@ -92,7 +94,8 @@ expected<void, std::string> make_router_namespace(const router_plan& plan, const
   remove_router_namespace(name, directory);
   if (const auto failure = create_durable_directories(directory))
     return unexpected{directory.string() + ": " + failure.message()};
-  if (const auto made = create_namespace(name); !made)
+  constexpr std::uint32_t ids_of_no_function = 4095;
+  if (const auto made = create_namespace(name, ids_of_no_function); !made)
     return unexpected{made.error()};
   if (auto linked = add_control_links(plan); !linked)
     return linked;

@@ -46,7 +46,7 @@ std::vector<router_plan> plan_routers(const cluster_config& config, const node_c
   out.reserve(by_tenant.size());
   for (auto& [tenant, attachments] : by_tenant)
     out.push_back({tenant, router_namespace_name(config, self, std::to_string(tenant)), router_id_of(self),
-                   std::move(attachments), own_prefixes_of(config, tenant)});
+                   std::move(attachments), own_prefixes_of(config, tenant), file_rules_of(config, {})});
   return out;
 }
 

@@ -6,6 +6,7 @@
 
 #include "dataplane/wire/port_id.hpp"
 #include "node/config/config.hpp"
+#include "node/drivers/function_files.hpp"
 
 namespace glocal::node {
 
@@ -32,6 +33,8 @@ struct router_plan {
   std::vector<routed_attachment> attachments;
   /// No route inside these is learnt.
   std::vector<ip_prefix> own_prefixes;
+  /// What the daemons may not see.
+  file_rules files{};
 };
 
 /// One for each tenant with an attachment that has daemons; so none for most edges.

@@ -1,4 +1,3 @@
-#include "dataplane/wire/testing/packet_builder.hpp"
 #include "node/router/learnt_routes.hpp"
 #include "node/router/tenant_router.hpp"
 
@@ -110,22 +109,14 @@ TEST_CASE("the switch's few next hops lead each address where the whole table do
   }
 }
 
-TEST_CASE("a DHCPv6 Reply delegates its prefixes, and an Advertise or a cut option none") {
-  using namespace dataplane::testing;
-  const auto to_client = [](const std::string& type, const std::string& length) {
-    return read_delegations(packet_builder{}
-                                .ip("fe80::1", "fe80::7")
-                                .udp(547, 546)
-                                .payload(from_hex(type + "000001 0019 0029 00000001 00000000 00000000 001a" + length +
-                                                  "00000708 00000e10 38 20010db8010001000000000000000000"))
-                                .build());
-  };
-  const auto read = to_client("07", "0019");
-  REQUIRE(read.size() == 1);
-  CHECK(read[0].route == via("2001:db8:100:100::/56", "fe80::7"));
-  CHECK(read[0].lifetime.count() == 3600);
-  CHECK(to_client("02", "0019").empty());
-  CHECK(to_client("07", "001a").empty());
+TEST_CASE("an edge that misses more has a lower VRRP priority") {
+  vrrp_config vrrp;
+  vrrp.priority = 110;
+  CHECK(vrrp_priority(vrrp, true, {}) == 110);
+  CHECK(vrrp_priority(vrrp, true, {1}) == 9);
+  CHECK(vrrp_priority(vrrp, true, {50}) == 2);
+  CHECK(vrrp_priority(vrrp, true, {1, true}) == 1);
+  CHECK(vrrp_priority(vrrp, false, {}) == 1);
 }
 
 } // namespace glocal::node

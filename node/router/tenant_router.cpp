@@ -11,6 +11,18 @@
 namespace glocal::node {
 namespace {
 
+/// Holds 0 while the edge attracts traffic, for the next process.
+constexpr auto unfit_file = "unfit";
+
+/// In place, and never empty: keepalived reads a file when it is closed.
+void write_number(const std::filesystem::path& file, unsigned number) {
+  using enum std::filesystem::perms;
+  std::ofstream{file, std::ios::app}.close();
+  std::error_code ignored;
+  std::filesystem::permissions(file, owner_read | owner_write | group_read | others_read, ignored);
+  std::ofstream{file, std::ios::in} << fmt::format("{:<3}\n", number);
+}
+
 expected<void, std::string> check_bird(const router_plan& plan) {
   const auto text = bird_file(plan, {.announces = true});
   if (!text)
@@ -32,6 +44,8 @@ expected<void, std::string> check_bird(const router_plan& plan) {
 
 expected<void, std::string> check_routers(const cluster_config& config, const node_config& self) {
   for (const auto& plan : plan_routers(config, self)) {
+    if (!in_path("bwrap"))
+      return unexpected{std::string{"the routing daemons need the program bwrap: install the package bubblewrap"}};
     if (auto sound = check_bird(plan); !sound)
       return sound;
     for (const auto& [program, text] :
@@ -61,14 +75,19 @@ expected<std::unique_ptr<tenant_router>, std::string> tenant_router::open(router
 
 tenant_router::tenant_router(router_plan plan, std::filesystem::path directory, kernel_routes kernel)
     : plan_{std::move(plan)}, directory_{std::move(directory)}, kernel_{std::move(kernel)},
-      bird_{"bird", {"-f", "-c", "bird.conf", "-s", bird_socket}, plan_.network_namespace, directory_},
+      bird_{"bird",
+            {"-f", "-c", "bird.conf", "-s", fmt::format("{}/{}", writable_folder, bird_socket)},
+            plan_,
+            directory_},
       keepalived_{"keepalived",
                   {"--dont-fork", "--dont-respawn", "--vrrp", "--log-console", "--no-syslog", "--use-file",
-                   directory_ / "keepalived.conf", "--pid", directory_ / "keepalived.lock", "--vrrp_pid",
-                   directory_ / "keepalived.vrrp.lock"},
-                  plan_.network_namespace,
+                   fmt::format("{}/keepalived.conf", daemons_directory)},
+                  plan_,
                   directory_},
-      dnsmasq_{"dnsmasq", {"--no-daemon", "--conf-file=dnsmasq.conf"}, plan_.network_namespace, directory_} {
+      dnsmasq_{"dnsmasq", {"--no-daemon", "--conf-file=dnsmasq.conf"}, plan_, directory_} {
+  std::error_code is_there;
+  std::filesystem::create_symlink(std::filesystem::path{writable_folder} / bird_socket, directory_ / bird_socket,
+                                  is_there);
   for (const auto& [daemon, text] :
        {std::pair{&keepalived_, keepalived_file(plan_)}, {&dnsmasq_, dnsmasq_file(plan_)}}) {
     if (daemon->write_file(text))
@@ -88,6 +107,9 @@ void tenant_router::step(bgp_mode mode, actors::edge_offers& offers) {
   const bool has_changed = kernel_.take_change() || sessions_due_ == std::chrono::steady_clock::time_point{};
   for (auto& follower : followers_)
     follower.follow(kernel_, has_changed, offers);
+  for (const auto& on : plan_.attachments)
+    for (const auto family : {ip_family::v4, ip_family::v6})
+      mode.missing[{on.interface, family}] = offers.missing(on.config->name, family);
   const auto configured = mode_ == mode ? expected<void, std::string>{} : configure(mode);
   keep_daemons(configured ? "" : configured.error());
   if (has_changed || now >= sessions_due_) {
@@ -96,10 +118,13 @@ void tenant_router::step(bgp_mode mode, actors::edge_offers& offers) {
   }
 }
 
-expected<void, std::string> tenant_router::configure(bgp_mode mode) {
-  // In place, and never empty: keepalived reads it when it is closed.
-  std::ofstream{directory_ / unfit_file, std::ios::app}.close();
-  std::ofstream{directory_ / unfit_file, std::ios::in} << (mode.announces ? "0\n" : "1\n");
+expected<void, std::string> tenant_router::configure(const bgp_mode& mode) {
+  write_number(directory_ / unfit_file, mode.announces ? 0 : 1);
+  for (const auto& on : plan_.attachments)
+    for (const auto family : {ip_family::v4, ip_family::v6})
+      if (const auto& vrrp = on.config->vrrp)
+        write_number(directory_ / penalty_file(on, family),
+                     vrrp->priority - vrrp_priority(*vrrp, mode.announces, mode.missing_at(on, family)));
   const auto text = bird_file(plan_, mode);
   if (!text)
     return unexpected{text.error()};
@@ -112,7 +137,7 @@ expected<void, std::string> tenant_router::configure(bgp_mode mode) {
 }
 
 void tenant_router::keep_daemons(std::string problem) {
-  router_health now{.problem = std::move(problem)};
+  router_health now{.problem = std::move(problem), .mode = mode_.value_or(bgp_mode{})};
   for (auto* daemon : needed_) {
     if (const auto running = daemon->keep_running(); !running)
       now.problem = running.error();
@@ -135,21 +160,24 @@ void tenant_router::follow_sessions(actors::edge_offers& offers) {
   for (const auto& on : plan_.attachments) {
     if (!on.config->bgp)
       continue;
-    bool is_up = false;
-    for (std::size_t i = 0; i < on.config->bgp->neighbours.size(); ++i)
-      is_up |= sessions[on.session(i)].is_established();
+    const auto& neighbours = on.config->bgp->neighbours;
+    std::map<ip_family, bool> is_up;
+    for (std::size_t i = 0; i < neighbours.size(); ++i)
+      is_up[neighbours[i].address.family] |= sessions[on.session(i)].is_established();
     offers.set_usable(on.config->name, "BGP down", is_up);
   }
 }
 
 bool tenant_router::was_attracting() const {
-  return text_of_file(directory_ / unfit_file) == "0\n";
+  return text_of_file(directory_ / unfit_file).starts_with('0');
 }
 
 bool tenant_router::prepare_pause() {
   if (!bird_.is_running())
     return false;
-  if (const auto done = configure({.announces = was_attracting(), .is_patient = true}); !done)
+  auto patient = mode_.value_or(bgp_mode{.announces = was_attracting()});
+  patient.is_patient = true;
+  if (const auto done = configure(patient); !done)
     spdlog::warn("BFD sessions may end while the edge restarts: {}", done.error());
   return true;
 }

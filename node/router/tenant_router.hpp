@@ -23,6 +23,8 @@ struct router_health {
   std::string problem;
   /// 0 if it does not run.
   int bird_pid = 0;
+  /// What they were told last.
+  bgp_mode mode{};
 };
 
 class tenant_router {
@@ -32,7 +34,8 @@ public:
   open(router_plan plan, const std::filesystem::path& directory);
   tenant_router(router_plan plan, std::filesystem::path directory, kernel_routes kernel);
 
-  /// Call it several times within a BFD or VRRP time-out. @param mode `announces` also lets VRRP be master.
+  /// Call it several times within a BFD or VRRP time-out. @param mode `announces` also lets VRRP be master;
+  /// `missing` is taken from `offers`.
   void step(bgp_mode mode, actors::edge_offers& offers);
   /// Whether the last step, of this process or the one before, attracted traffic.
   [[nodiscard]] bool was_attracting() const;
@@ -40,13 +43,14 @@ public:
   bool prepare_pause();
 
   [[nodiscard]] const std::vector<route_follower>& followers() const noexcept { return followers_; }
+  [[nodiscard]] std::vector<route_follower>& followers() noexcept { return followers_; }
   [[nodiscard]] const router_plan& plan() const noexcept { return plan_; }
   [[nodiscard]] const std::filesystem::path& directory() const noexcept { return directory_; }
   [[nodiscard]] router_health health() const;
 
 private:
   /// Gives the daemons the files for `mode`.
-  [[nodiscard]] expected<void, std::string> configure(bgp_mode mode);
+  [[nodiscard]] expected<void, std::string> configure(const bgp_mode& mode);
   void keep_daemons(std::string problem);
   void follow_sessions(actors::edge_offers& offers);
 

@@ -69,7 +69,7 @@ void require_classifiable(const cluster_config& config, const members::member_li
   if (all.matches() == 0)
     return;
   if (config.flow.key == dataplane::flow_projection::three_tuple)
-    matches_in(all)([](const dataplane::rule_match& match) {
+    matches_in(all)([](const dataplane::rule_match& match, bool) {
       if (match.is_finer_than_three_tuple())
         throw set_error{set_error::kind::invalid,
                         "members can't match ports or ICMP types where flows are 3-tuples; nothing was changed"};
@@ -80,12 +80,12 @@ void require_classifiable(const cluster_config& config, const members::member_li
                         "; nothing was changed"};
 }
 
-std::function<void(const std::function<void(const dataplane::rule_match&)>&)>
+std::function<void(const std::function<void(const dataplane::rule_match&, bool)>&)>
 matches_in(const members::member_list& members) {
   return [&members](const auto& take) {
     members.each([&](members::record one) {
       if (const auto match = members::match_of(one.key))
-        take(*match);
+        take(*match, !one.label.empty());
     });
   };
 }

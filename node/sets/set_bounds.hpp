@@ -22,7 +22,7 @@ void require_room(const set_rows& rows, const cluster_config& config, const memb
 void require_classifiable(const cluster_config& config, const members::member_list& all);
 
 /// For member_table::make(). Valid as long as `members`.
-[[nodiscard]] std::function<void(const std::function<void(const dataplane::rule_match&)>&)>
+[[nodiscard]] std::function<void(const std::function<void(const dataplane::rule_match&, bool)>&)>
 matches_in(const members::member_list& members);
 
 } // namespace glocal::node

@@ -35,6 +35,15 @@ bool read_block(std::istream& from, std::string& block, std::uint64_t& hash) {
   return from.read(block.data(), size) && (hash = hash_text(block, hash)) == stated;
 }
 
+std::optional<copy_header> read_header(std::istream& from, std::uint64_t& hash) {
+  std::string block;
+  copy_header header;
+  if (!read_block(from, block, hash) || block.size() != sizeof header)
+    return {};
+  std::memcpy(static_cast<void*>(&header), block.data(), sizeof header);
+  return header.format == copy_format ? std::optional{header} : std::nullopt;
+}
+
 } // namespace
 
 bool write_set_copy(const std::filesystem::path& file, std::uint64_t scope, const set_position& at,
@@ -61,17 +70,21 @@ bool write_set_copy(const std::filesystem::path& file, std::uint64_t scope, cons
   return is_written;
 }
 
-std::optional<set_copy> read_set_copy(const std::filesystem::path& file, std::uint64_t scope, const set_head& head) {
+std::optional<set_position> position_of_copy(const std::filesystem::path& file) {
+  std::ifstream in{file, std::ios::binary};
+  std::uint64_t hash = 0;
+  const auto header = read_header(in, hash);
+  return header ? std::optional{header->at} : std::nullopt;
+}
+
+std::optional<set_copy> read_set_copy(const std::filesystem::path& file, std::uint64_t scope) {
   std::ifstream in{file, std::ios::binary};
   std::string block;
   std::uint64_t hash = 0;
-  copy_header header;
-  if (!read_block(in, block, hash) || block.size() != sizeof header)
+  const auto header = read_header(in, hash);
+  if (!header || header->scope != scope)
     return {};
-  std::memcpy(static_cast<void*>(&header), block.data(), sizeof header);
-  if (header.format != copy_format || header.scope != scope || !head.continues(header.at))
-    return {};
-  set_copy out{header.at, {}};
+  set_copy out{header->at, {}};
   while (read_block(in, block, hash)) {
     if (block.empty())
       return out;

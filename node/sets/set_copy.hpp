@@ -1,6 +1,6 @@
 #pragma once
-// An edge's own copy of its members of one set, from which it starts without reading the base again. It is only a
-// cache: one that is missing, damaged or of another scope is ignored.
+// An edge's own copy of its members of one set, from which it starts without reading the base again. It also
+// stands in for a set that the store has lost. One that is missing, damaged or of another scope is ignored.
 //
 // The file has blocks, each with its length (4 bytes) and its hash (8 bytes, seeded with the hash before). The first
 // has the format, the scope's fingerprint and the position; the others have records; the last is empty.
@@ -20,8 +20,8 @@ struct set_copy {
 /// Replaces the file in one step. False when it can't be written.
 [[nodiscard]] bool write_set_copy(const std::filesystem::path& file, std::uint64_t scope, const set_position& at,
                                   const members::member_list& members);
-/// Nothing also when `head` no longer has the changes since.
-[[nodiscard]] std::optional<set_copy> read_set_copy(const std::filesystem::path& file, std::uint64_t scope,
-                                                    const set_head& head);
+/// Of whatever scope. Reads only the first block.
+[[nodiscard]] std::optional<set_position> position_of_copy(const std::filesystem::path& file);
+[[nodiscard]] std::optional<set_copy> read_set_copy(const std::filesystem::path& file, std::uint64_t scope);
 
 } // namespace glocal::node

@@ -67,7 +67,7 @@ set_position set_editor::load(const std::string& name, const members::member_lis
   require_room(rows_, config_, all, [&] { return needs_all_(name); });
   require_classifiable(config_, all);
   auto head = write_base(all);
-  head.end.load = random_bits();
+  head.end.load = random_bits() | 1;
   (void)update(name, [&](const auto&) { return head; });
   return head.end;
 }
@@ -96,7 +96,7 @@ set_position set_editor::change(const std::string& name, const members::member_l
   const auto next = [&](std::optional<set_head> now) {
     if (!now) {
       require_place_for(name);
-      now.emplace().end.load = random_bits();
+      now.emplace().end.load = random_bits() << 1;
     }
     auto& head = *now;
     if (head.log.size() >= most_log_extents)

@@ -37,71 +37,87 @@ void set_followers::offer(const std::string& name, const std::optional<std::stri
 }
 
 void set_followers::list(const std::set<std::string>& names) {
-  sets_->list(names);
-  for (const auto& [name, state] : states()) // deleted while the watch was away
-    if (!names.contains(name))
-      offer(name, std::nullopt);
+  auto all = names;
+  for (const auto& [name, state] : states())
+    all.insert(name);
   std::error_code ignored;
-  for (const auto& copy : std::filesystem::directory_iterator{directory_, ignored})
-    if (!names.contains(copy.path().stem()))
-      std::filesystem::remove(copy, ignored);
+  for (const auto& file : std::filesystem::directory_iterator{directory_, ignored})
+    if (!file.path().has_extension())
+      all.insert(file.path().filename());
+  sets_->list(all);
+  for (const auto& name : all)
+    if (!names.contains(name)) // deleted or lost while the watch was away
+      offer(name, std::nullopt);
 }
 
 void set_followers::run(const std::string& name, follower& its, const std::stop_token& stop) {
   name_thread("sets/follow");
   set_replica replica{name, rows_, *sets_, directory_ / name};
-  std::chrono::seconds again{0};
+  next_step next;
   for (std::unique_lock lock{mutex_};;) {
-    // After a failure a new head does not hurry it: a set that is too large may change all the time.
-    const bool has_failed = again.count() > 0;
-    const auto is_due = [&] { return its.is_due && (!has_failed || !its.head); };
-    has_failed ? changed_.wait_for(lock, stop, again, is_due) : changed_.wait(lock, stop, is_due);
+    const auto is_due = [&] { return its.is_due && (!next.has_failed || !its.head); };
+    next.at ? changed_.wait_until(lock, stop, *next.at, is_due) : changed_.wait(lock, stop, is_due);
     if (stop.stop_requested())
       return;
     its.is_due = false;
     const auto head = its.head;
     lock.unlock();
-    if (head)
-      again = step(name, replica, *head, its, stop);
-    else
-      replica.forget();
+    next = step(name, replica, head, its, stop);
     lock.lock();
-    if (head)
+    if (!next.is_forgotten)
       continue;
-    again = {};
     its.state = {};
-    if ((its.has_ended = !its.head))
+    its.has_ended = !its.head;
+    if (its.has_ended)
       return;
   }
 }
 
-std::chrono::seconds set_followers::step(const std::string& name, set_replica& replica, const std::string& row,
-                                         follower& its, const std::stop_token& stop) {
+set_followers::next_step set_followers::step(const std::string& name, set_replica& replica,
+                                             const std::optional<std::string>& row, follower& its,
+                                             const std::stop_token& stop) {
+  using namespace std::chrono_literals;
   const auto uses = sets_->uses();
   if (!uses)
     return {};
-  const auto fail = [&](const std::string& why, int pause_s) {
+  const auto note_problem = [&](const std::string& why) {
     const std::lock_guard lock{mutex_};
     if (std::exchange(its.state.problem, why) != why && !stop.stop_requested())
       spdlog::error("set {}: {}; {}", name, why,
                     its.state.at ? "its former members stay in force" : "it is not in force");
-    return std::chrono::seconds{pause_s};
   };
-  const auto head = decode_set_head(row);
-  if (!head)
-    return fail("its head in the store is malformed", 1);
+  const auto fail = [&](const std::string& why, std::chrono::seconds pause) {
+    note_problem(why);
+    return next_step{std::chrono::steady_clock::now() + pause, true};
+  };
+  const auto tell_state = [&] {
+    const std::lock_guard lock{mutex_};
+    auto problem = replica.state().is_lost ? its.state.problem : std::string{};
+    its.state = replica.state();
+    its.state.problem = std::move(problem);
+  };
+  const auto head = row ? decode_set_head(*row) : std::nullopt;
+  if (row && !head)
+    return fail("its head in the store is malformed", 1s);
   try {
-    replica.follow(*head, uses->contains(name) && uses->at(name).needs_all ? set_scope{} : own_scope_, stop);
-    {
-      const std::lock_guard lock{mutex_};
-      its.state = replica.state();
+    const auto& scope = uses->contains(name) && uses->at(name).needs_all ? set_scope{} : own_scope_;
+    if (uses->contains(name) && replica.outlives_store(head ? &*head : nullptr, scope, stop)) {
+      tell_state();
+      note_problem("the store has lost it, or its latest changes; restore a backup, load it again, or run "
+                   "'glocal store accept'");
+      return {std::chrono::steady_clock::now() + 500ms};
     }
-    replica.keep_copy(*head);
-    return {};
+    if (!head) {
+      replica.forget();
+      return {.is_forgotten = true};
+    }
+    replica.follow(*head, scope, stop);
+    tell_state();
+    return {replica.keep_copy(*head)};
   } catch (const set_error& failure) {
-    return fail(failure.what(), failure.why == set_error::kind::too_large ? 30 : 1);
+    return fail(failure.what(), failure.why == set_error::kind::too_large ? 30s : 1s);
   } catch (const std::exception& failure) {
-    return fail(failure.what(), 30);
+    return fail(failure.what(), 30s);
   }
 }
 
@@ -109,9 +125,13 @@ std::map<std::string, replica_state> set_followers::states() const {
   std::map<std::string, replica_state> out;
   const std::lock_guard lock{mutex_};
   for (const auto& [name, its] : followers_)
-    if (its.head)
+    if (its.head || its.state.is_lost)
       out.emplace(name, its.state);
   return out;
+}
+
+std::vector<std::string> set_followers::missing() const {
+  return sets_->missing();
 }
 
 std::uint64_t set_followers::room() const {

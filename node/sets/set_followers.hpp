@@ -5,6 +5,8 @@
 // An edge also reads the sets that no service names yet: they give labels, and a service that comes to name one is in
 // force at once. It reads none before it knows its services, which say how much of each it needs.
 //
+// A set that a service names stays in force when the store has lost it (set_lineage.hpp).
+//
 // Threading: thread-safe.
 
 #include "node/sets/set_replica.hpp"
@@ -30,6 +32,8 @@ public:
   void list(const std::set<std::string>& names);
 
   [[nodiscard]] std::map<std::string, replica_state> states() const;
+  /// As of edge_sets.
+  [[nodiscard]] std::vector<std::string> missing() const;
   /// Bytes that the edge has left for sets.
   [[nodiscard]] std::uint64_t room() const;
 
@@ -45,9 +49,16 @@ private:
   };
 
   void run(const std::string& name, follower& its, const std::stop_token& stop);
-  /// @return the time after which it is to be tried again; 0 when it is done.
-  std::chrono::seconds step(const std::string& name, set_replica& replica, const std::string& row, follower& its,
-                            const std::stop_token& stop);
+  struct next_step {
+    /// Nothing: only after a change.
+    std::optional<std::chrono::steady_clock::time_point> at{};
+    /// A new head does not hurry it: a set that is too large may change all the time.
+    bool has_failed = false;
+    /// The set is gone from the edge too.
+    bool is_forgotten = false;
+  };
+  next_step step(const std::string& name, set_replica& replica, const std::optional<std::string>& row, follower& its,
+                 const std::stop_token& stop);
 
   const set_rows rows_;
   const std::shared_ptr<actors::edge_sets> sets_;

@@ -35,7 +35,7 @@ struct set_extent {
 
 /// How far a set has come. Those who are at equal positions have the same members.
 struct set_position {
-  /// Drawn anew for each load.
+  /// Drawn anew for each load, and odd then; even for a set that its first addition has made.
   std::uint64_t load = 0;
   /// Bytes of the log since the load, and their hash: after a backup is restored, others may follow the same load.
   std::uint64_t offset = 0, digest = 0;

@@ -17,11 +17,42 @@ std::optional<std::string> changes_since(const set_rows& rows, const set_head& h
   return from == head.end ? std::optional{std::move(log)} : std::nullopt;
 }
 
+/// REQUIRES: the caller is the thread that changes `former`.
+members::label_history history_up_to(const actors::shared_members& former, const members::member_list& next) {
+  auto out = former.former_labels;
+  const auto now = std::chrono::steady_clock::now();
+  former.list.each([&](members::record one) {
+    if (!one.label.empty() && next.find(one.key).value_or(members::record{}).label != one.label)
+      out.note(one.key, one.label, now);
+  });
+  next.each([&](members::record one) {
+    if (!one.label.empty() && former.list.find(one.key).value_or(members::record{}).label.empty())
+      out.note(one.key, {}, now);
+  });
+  return out;
+}
+
 } // namespace
 
 void set_replica::follow(const set_head& head, const set_scope& scope, const std::stop_token& stop) {
   if (!table_ || scope.fingerprint() != scope_ || !follow_log(head, scope))
     build(head, scope, stop);
+  lineage_.advance(head.end);
+  state_.is_lost = false;
+}
+
+bool set_replica::outlives_store(const set_head* head, const set_scope& scope, const std::stop_token& stop) {
+  state_.is_lost = lineage_.is_lost(rows_, head);
+  if (!state_.is_lost)
+    return false;
+  if (table_) {
+    if (copied_at_ != state_.at)
+      write_copy();
+  } else if (auto copy = read_set_copy(copy_, scope.fingerprint())) {
+    copied_at_ = copy->at;
+    put_in_force(std::move(copy->members), copy->at, scope, true, stop);
+  }
+  return true;
 }
 
 bool set_replica::follow_log(const set_head& head, const set_scope& scope) {
@@ -39,15 +70,24 @@ bool set_replica::follow_log(const set_head& head, const set_scope& scope) {
   });
   std::vector<dataplane::member_change> changes;
   std::size_t additions = 0;
-  for (const auto& [key, label] : last)
-    if (label.has_value() != list.find(key).has_value()) {
-      changes.push_back({members::match_of(key).value_or(dataplane::rule_match{}), label.has_value()});
-      additions += label ? 1 : 0;
-    }
+  for (const auto& [key, label] : last) {
+    const auto former = list.find(key);
+    if (former && label && former->label.empty() == label->empty())
+      continue;
+    const auto match = members::match_of(key).value_or(dataplane::rule_match{});
+    if (former)
+      changes.push_back({match, false, !former->label.empty()});
+    if (label)
+      changes.push_back({match, true, !label->empty()});
+    additions += label && !former ? 1 : 0;
+  }
   if (list.size() + additions > std::max(growth * built_with_, least_outgrown) || !table_->apply(changes))
     return false;
   for (const auto& [key, label] : last) {
     const std::lock_guard lock{members_->mutex};
+    if (sets_.keeps_former_labels)
+      if (const auto former = list.find(key).value_or(members::record{}).label; former != label.value_or(""))
+        members_->former_labels.note(key, former, std::chrono::steady_clock::now());
     if (label)
       list.put({key, *label});
     else
@@ -60,7 +100,8 @@ bool set_replica::follow_log(const set_head& head, const set_scope& scope) {
 }
 
 std::optional<members::member_list> set_replica::members_from_copy(const set_head& head, const set_scope& scope) {
-  auto copy = read_set_copy(copy_, scope.fingerprint(), head);
+  const auto at = position_of_copy(copy_);
+  auto copy = at && head.continues(*at) ? read_set_copy(copy_, scope.fingerprint()) : std::nullopt;
   const auto log = copy ? changes_since(rows_, head, copy->at) : std::nullopt;
   if (!copy || !log) {
     copied_at_.reset();
@@ -73,22 +114,30 @@ std::optional<members::member_list> set_replica::members_from_copy(const set_hea
 
 void set_replica::build(const set_head& head, const set_scope& scope, const std::stop_token& stop) {
   auto own = members_from_copy(head, scope);
+  put_in_force(own ? std::move(*own) : read_members(rows_, head, scope.choice()), head.end, scope, own.has_value(),
+               stop);
+}
+
+void set_replica::put_in_force(members::member_list list, const set_position& at, const set_scope& scope,
+                               bool is_from_copy, const std::stop_token& stop) {
   const auto members = std::make_shared<actors::shared_members>();
-  members->list = own ? std::move(*own) : read_members(rows_, head, scope.choice());
+  members->list = std::move(list);
   auto table = dataplane::member_table::make(matches_in(members->list), scope.elsewhere(), stop);
   if (!table)
     throw set_error{set_error::kind::too_large, std::string{to_string(table.error().what)}};
+  if (members_ && sets_.keeps_former_labels)
+    members->former_labels = history_up_to(*members_, members->list);
   table_ = std::move(*table);
   members_ = members;
   scope_ = scope.fingerprint();
   built_with_ = members->list.size();
   ++state_.builds;
-  state_.warm_starts += own ? 1 : 0;
+  state_.warm_starts += is_from_copy ? 1 : 0;
   state_.is_partial = !scope.elsewhere().empty();
-  note_position(head.end);
+  note_position(at);
   sets_.put(name_, table_, members_);
   spdlog::info("set {}: {} members are in force, read from {}", name_, built_with_,
-               own ? "this edge's copy" : "the store");
+               is_from_copy ? "this edge's copy" : "the store");
 }
 
 void set_replica::note_position(const set_position& at) {
@@ -97,11 +146,27 @@ void set_replica::note_position(const set_position& at) {
   state_.memory_bytes = memory_for(members_->list);
 }
 
-void set_replica::keep_copy(const set_head& head) {
-  if (!state_.at || (copied_at_ && head.continues(*copied_at_)))
+std::optional<std::chrono::steady_clock::time_point> set_replica::keep_copy(const set_head& head) {
+  if (copied_at_ == state_.at)
+    return {};
+  if (copied_at_ && head.continues(*copied_at_) && std::chrono::steady_clock::now() < next_copy_)
+    return next_copy_;
+  write_copy();
+  return {};
+}
+
+void set_replica::write_copy() {
+  /// So copies take at most a hundredth of the time.
+  constexpr int rest_factor = 100;
+  constexpr std::chrono::steady_clock::duration least_rest = std::chrono::seconds{2};
+  if (!state_.at)
     return;
+  const auto began = std::chrono::steady_clock::now();
   copied_at_ = state_.at; // also after a failure: a full disk is not tried at each change
-  if (!write_set_copy(copy_, scope_, *state_.at, members_->list))
+  const bool is_written = write_set_copy(copy_, scope_, *state_.at, members_->list);
+  const auto now = std::chrono::steady_clock::now();
+  next_copy_ = now + (is_written ? std::max(least_rest, rest_factor * (now - began)) : std::chrono::minutes{10});
+  if (!is_written)
     spdlog::warn("set {}: cannot write {}; the next start reads the set from the store", name_, copy_.string());
 }
 
@@ -110,6 +175,7 @@ void set_replica::forget() {
   table_.reset();
   members_.reset();
   copied_at_.reset();
+  lineage_.forget();
   state_ = {};
   std::error_code ignored;
   std::filesystem::remove(copy_, ignored);

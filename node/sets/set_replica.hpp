@@ -5,6 +5,7 @@
 // Threading: one thread calls follow(); lcores and actors read what it has put into the edge's sets meanwhile.
 
 #include "actors/edge/shared/edge_sets.hpp"
+#include "node/sets/set_lineage.hpp"
 #include "node/sets/set_scope.hpp"
 
 #include <filesystem>
@@ -20,6 +21,8 @@ struct replica_state {
   std::uint64_t builds = 0, warm_starts = 0;
   /// The edge has left the members behind other edges out.
   bool is_partial = false;
+  /// The store has lost the set or its latest changes, and the edge keeps what it had.
+  bool is_lost = false;
   /// Why it is not at the store's head; empty when nothing failed.
   std::string problem{};
 };
@@ -32,8 +35,12 @@ public:
 
   /// Blocks. Throws set_error; what was in force stays so then.
   void follow(const set_head& head, const set_scope& scope, const std::stop_token& stop = {});
-  /// Renews the edge's own copy if it would be of no use at `head`. Blocks.
-  void keep_copy(const set_head& head);
+  /// Call it first: whether the store has lost what the edge has (set_lineage.hpp). If so, that is in force afterwards.
+  /// @param head null: the store has none. Blocks, and throws set_error.
+  [[nodiscard]] bool outlives_store(const set_head* head, const set_scope& scope, const std::stop_token& stop = {});
+  /// Renews the edge's own copy if it would be of no use at `head`, or has been behind for a while. Blocks.
+  /// @return when to call it again, if the copy is behind.
+  std::optional<std::chrono::steady_clock::time_point> keep_copy(const set_head& head);
   /// The store has the set no more.
   void forget();
 
@@ -44,6 +51,9 @@ private:
   [[nodiscard]] bool follow_log(const set_head& head, const set_scope& scope);
   [[nodiscard]] std::optional<members::member_list> members_from_copy(const set_head& head, const set_scope& scope);
   void build(const set_head& head, const set_scope& scope, const std::stop_token& stop);
+  void put_in_force(members::member_list list, const set_position& at, const set_scope& scope, bool is_from_copy,
+                    const std::stop_token& stop);
+  void write_copy();
   void note_position(const set_position& at);
 
   const std::string name_;
@@ -55,6 +65,8 @@ private:
   /// The fingerprint of the scope that the table was built for, and its members then.
   std::uint64_t scope_ = 0, built_with_ = 0;
   std::optional<set_position> copied_at_;
+  std::chrono::steady_clock::time_point next_copy_;
+  set_lineage lineage_{copy_};
   replica_state state_;
 };
 

@@ -190,7 +190,19 @@ struct summarised {
   const char *name, *type, *key, *help;
 };
 
+void add_lost_state(exposition& out, const records& all) {
+  const auto controllers = of_kind(all, "edge controller");
+  if (controllers.empty())
+    return;
+  auto lost = controllers.front()->state.get<runtime::state_list>("lost_services").size();
+  for (const auto* watcher : of_kind(all, "set watcher"))
+    lost += watcher->state.get<runtime::state_list>("lost_sets").size();
+  out.family("glocal_edge_lost_by_store", "gauge", "Services and sets that the store has lost, and this edge keeps.");
+  out.add({}, std::uint64_t{lost});
+}
+
 void add_services(exposition& out, const records& all) {
+  add_lost_state(out, all);
   const auto modules = of_kind(all, "service module");
   for (const auto& [name, type, key, help] : {
            summarised{"glocal_service_packet_ins_total", "counter", "packet_ins",

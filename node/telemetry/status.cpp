@@ -100,7 +100,11 @@ json edge_status(const status_sources& sources, const std::vector<actor_record>&
     out["paths_resolved"] = agent->state.number("paths_resolved");
     out["flows_looked_up"] = agent->state.number("flows_looked_up");
   }
-  all_ready("edge controller", true);
+  for (const auto* controller : all_ready("edge controller", true))
+    out["lost_services"] = controller->state.get<runtime::state_list>("lost_services");
+  for (const auto* watcher : of_kind(records, "set watcher"))
+    for (const auto* key : {"lost_sets", "missing_sets"})
+      out[key] = watcher->state.get<runtime::state_list>(key);
   all_ready("secret keeper", false);
   all_ready("locator keeper", false);
   json services = json::array(), unserved = json::array();

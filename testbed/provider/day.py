@@ -55,6 +55,7 @@ class Day:
         self._all_traffic: list[Traffic] = []
         self._first_ports = itertools.count(10_000, PORTS_PER_VISIT)
         self._findings: dict[str, list[str]] = {}
+        self._stand_ins: dict[str, str] = {}
         await_whole(lab)
         lab["upstream"].start_program("sites", *GOOD).expect("listening")
         lab["delegator"].start_program("delegator", DELEGATOR, DELEGATED).expect("listening")
@@ -119,11 +120,18 @@ class Day:
 
     def _check_public_addresses(self, since: float) -> None:
         residents = self.traffic["subscriber"]
+        if issue_of("connections of subscriber live", self._event):  # who has lost its NAT keeps the other while it has flows there
+            residents.await_outcome(True, since, TIMEOUT_S)
+            self._stand_ins = {source: now for source, now in residents.outcomes(since).items() if now}
+
+        def strays() -> list[str]:
+            now = residents.outcomes(since)
+            return [f"{source} has {now.get(source)}" for source, own in self._public.items()
+                    if now.get(source) not in (own, self._stand_ins.get(source, own))]
+
         with contextlib.suppress(Failure):
-            eventually(lambda: residents.outcomes(since) == self._public, "as in the morning", TIMEOUT_S)
-        now = residents.outcomes(since)
-        self.find("subscribers have their public addresses",
-                  [f"{source} has {now.get(source)}" for source in self._public if now.get(source) != self._public[source]])
+            eventually(lambda: not strays(), "as in the morning", TIMEOUT_S)
+        self.find("subscribers have their public addresses", strays())
 
     def _conclude(self) -> None:
         held = [check for check, problems in self._findings.items() if not problems]

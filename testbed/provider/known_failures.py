@@ -3,7 +3,6 @@
 from fnmatch import fnmatch
 
 SESSIONS = "Connections outlive their function"
-RIGHT_ANSWERS = "Right answers by default, where features meet"
 STATUS = "A console and a status that can be believed"
 
 # The check, the events in which it may fail, and the title of the issue that will mend it.
@@ -11,7 +10,6 @@ KNOWN_FAILURES = [
     ("connections of * live", "kill dc?", SESSIONS),
     ("connections of * live", "cut off dc?", SESSIONS),
     ("nothing reaches the newly blocked site", "block a site at the firewalls", SESSIONS),
-    ("* of home *", "* sub1", RIGHT_ANSWERS),
     ("status is true", "lose the Internet", STATUS),
 ]
 

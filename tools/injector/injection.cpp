@@ -205,8 +205,19 @@ void injection::end() {
   if (process && what_.has_mode("stall"))
     stall_actor(0ms);
   // After a failed write a node keeps its replicas offline until it is reloaded, as its operator would do now.
-  if (process && what_.kind == fault_kind::disk && !what_.has_mode("slow"))
-    signal_all({process->pid()}, SIGUSR2);
+  if (!process || what_.kind != fault_kind::disk || what_.has_mode("slow"))
+    return;
+  const auto began = std::chrono::steady_clock::now();
+  signal_all({process->pid()}, SIGUSR2);
+  for (std::chrono::duration<double> waited{}; waited < 30s && process->is_alive();
+       waited = std::chrono::steady_clock::now() - began) {
+    std::this_thread::sleep_for(100ms);
+    const auto answer = node::call_node(socket_, "/api/v1/status", std::nullopt, 1s);
+    const auto status = nlohmann::json::parse(answer ? answer->body : "", nullptr, false);
+    const std::chrono::duration<double> since = std::chrono::steady_clock::now() - began;
+    if (status.is_object() && status.value("ready", false) && status.value("uptime_s", 1e9) <= since.count())
+      return;
+  }
 }
 
 } // namespace glocal::injector

@@ -4,6 +4,7 @@
 // The context holds no state of ports, paths, routes or rules. The agent owns it, and it outlives the parts.
 // Threading: used only from within the switch agent.
 
+#include "actors/edge/agent/fixed_places.hpp"
 #include "actors/edge/shared/edge_shared_state.hpp"
 #include "actors/edge/shared/edge_view.hpp"
 #include "actors/store/client/actor_store.hpp"
@@ -27,6 +28,7 @@ struct switch_agent_settings : edge_shared_state {
   /// Underlay and attachments, opened at start, with their ids.
   std::vector<dataplane::port_config> ports;
   std::vector<attachment_view> attachments;
+  fixed_places places;
   /// The switch's.
   dataplane::flow_projection projection = dataplane::flow_projection::five_tuple;
   /// RLOCs of the cluster's edges: who may send over the overlay before anything is published.

@@ -26,7 +26,8 @@ eid_view::place place_of(const model::eid_mapping& mapping) {
 
 } // namespace
 
-eid_view::eid_view(std::string node, const std::vector<attachment_view>& attachments) : node_{std::move(node)} {
+eid_view::eid_view(std::string node, const std::vector<attachment_view>& attachments, fixed_places places)
+    : node_{std::move(node)}, places_{std::move(places)} {
   for (const auto& attachment : attachments) {
     ports_.emplace(std::pair{attachment.tenant, attachment.name}, attachment.port);
     if (attachment.is_shared)
@@ -37,6 +38,8 @@ eid_view::eid_view(std::string node, const std::vector<attachment_view>& attachm
     }
   }
   set_own(own_locators_of(attachments, {}, {}));
+  for (const auto& [address, owner] : places_.edge_addresses)
+    reroute(address);
 }
 
 bool eid_view::put(const std::string& key, const model::eid_mapping& mapping, std::uint64_t version) {
@@ -121,11 +124,22 @@ std::string eid_view::edge_of(const eid_route& route) const {
 
 void eid_view::reroute(const tenant_eid& eid) {
   const auto& [tenant, prefix] = eid;
-  const auto is_taken = [this](const eid_route& route) {
+  const auto is_taken = [&](eid_route route) {
+    route.is_behind_router = places_.behind_routers.contains(eid);
     const auto changed = routes_.set(route);
     have_routes_changed_ |= changed && *changed;
     return changed.has_value();
   };
+  if (const auto found = places_.edge_addresses.find(eid); found != places_.edge_addresses.end()) {
+    const auto& owner = found->second;
+    const auto port = ports_.find({tenant, owner.attachment});
+    eid_route route{tenant, prefix, no_port, owner.rloc};
+    if (owner.node == node_ && port != ports_.end())
+      route = {tenant, prefix, port->second, {}};
+    route.is_edge_address = true;
+    if (is_taken(route))
+      return;
+  }
   if (const auto* come = first_row(eid, [](const place& row) { return row.port != no_port; });
       come != nullptr && is_taken({tenant, prefix, come->port, {}, far_end::edge, come->stay}))
     return;

@@ -8,6 +8,7 @@
 //
 // Pure value. A change costs O(log mappings), and what it costs the tables (eid_editor).
 
+#include "actors/edge/agent/fixed_places.hpp"
 #include "actors/edge/agent/locator_sets.hpp"
 #include "actors/edge/shared/edge_view.hpp"
 #include "dataplane/southbound/eid_editor.hpp"
@@ -48,7 +49,7 @@ public:
   };
 
   /// @param node this edge.
-  eid_view(std::string node, const std::vector<attachment_view>& attachments);
+  eid_view(std::string node, const std::vector<attachment_view>& attachments, fixed_places places = {});
 
   /// False when the key is not the mapping's (model::keys): the row then counts as erased.
   /// @param version of the row: tells one stay of a visitor from another.
@@ -92,6 +93,7 @@ private:
   void set_rloc(const dataplane::eid_route& route, bool is_known);
 
   const std::string node_;
+  const fixed_places places_;
   locator_sets sets_{node_};
   /// By key: those of one EID follow each other.
   std::map<std::string, place> rows_;

@@ -64,8 +64,7 @@ void flow_lookup::look_up(std::vector<packet_in> packets) {
             continue;
           }
           if (!record) {
-            refuse_unknown(packet, packet.reason == packet_in_reason::vnf_miss ? drop_reason::vnf_unknown_flow
-                                                                               : drop_reason::reply_unknown_flow);
+            refuse_unknown(packet, reason_without_row(packet.reason));
             continue;
           }
           ++found_;

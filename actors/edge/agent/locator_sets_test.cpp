@@ -108,7 +108,12 @@ TEST_CASE("an edge delivers what is sent to it while it drains, and passes it on
   it.view.set_own(own_locators_of(it.attachments, {}, {.is_draining = true}));
   CHECK(it.share_of("b1") == 1);
   CHECK((it.route("8.8.8.8").attached == 3 && it.route("8.8.8.8").takes_arrivals));
-  it.view.set_own(own_locators_of(it.attachments, {{"up", {{}, {"BGP down"}}}}, {}));
+  edge_offers offers;
+  offers.set_usable("up", "BGP down", {{ip_family::v4, true}, {ip_family::v6, false}});
+  it.view.set_own(own_locators_of(it.attachments, offers.attachments(), {}));
+  CHECK(it.route("8.8.8.8").takes_arrivals);
+  offers.set_usable("up", "BGP down", false);
+  it.view.set_own(own_locators_of(it.attachments, offers.attachments(), {}));
   CHECK((it.route("8.8.8.8").attached == 3 && !it.route("8.8.8.8").takes_arrivals));
 }
 

@@ -184,10 +184,8 @@ void packet_simulator::foretell_lookup(const std::shared_ptr<foretelling>& about
           const auto* binding = rules_.binding_of(packet.rule_cookie);
           if (may_pass || (packet.reason == packet_in_reason::reply_rule && binding != nullptr && !binding->stateful))
             return route(*about, context_.settings.node);
-          return verdict(
-              *about, "dropped", context_.settings.node,
-              std::string{to_string(packet.reason == packet_in_reason::vnf_miss ? drop_reason::vnf_unknown_flow
-                                                                                : drop_reason::reply_unknown_flow)});
+          return verdict(*about, "dropped", context_.settings.node,
+                         std::string{to_string(reason_without_row(packet.reason))});
         }
         foretell_path(about, {record->path, record->service, {}},
                       record->forward == packet.tuple ? direction::forward : direction::reverse, 0);

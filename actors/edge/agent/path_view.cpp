@@ -55,6 +55,11 @@ bool path_view::add(const model::service_path& path) {
   return paths_.try_emplace(path.id, path).second;
 }
 
+bool path_view::replace(const model::service_path& path) {
+  const auto known = paths_.find(path.id);
+  return known != paths_.end() && std::exchange(known->second, path) != path;
+}
+
 bool path_view::add(const model::vnf_instance& instance) {
   const bool is_new = instances_.try_emplace(instance.name, instance).second;
   have_rlocs_changed_ |= is_new; // the watch will bring nothing new

@@ -23,6 +23,8 @@ public:
   /// True when it was not known. A known one is kept: the watch may have brought a newer row.
   bool add(const model::service_path& path);
   bool add(const model::vnf_instance& instance);
+  /// Only one that is known. @return whether it is another now.
+  [[nodiscard]] bool replace(const model::service_path& path);
 
   /// Null when it is not known.
   [[nodiscard]] const model::service_path* path(model::path_id id) const;

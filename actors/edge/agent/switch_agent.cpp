@@ -77,7 +77,7 @@ caf::behavior switch_agent::make_behavior() {
       },
       [this](const program_flows& answers) {
         for (const auto& path : answers.paths)
-          if (view_.add(path))
+          if (answers.replaces_paths ? view_.replace(path) : view_.add(path))
             paths_.follow_path(path.id);
         for (const auto& order : answers.installs)
           paths_.install(order);
@@ -228,6 +228,7 @@ void switch_agent::handle(std::span<const event> events) {
     case packet_in_reason::path_miss: paths_.resolve(packet); break;
     case packet_in_reason::reply_rule:
     case packet_in_reason::possible_reply:
+    case packet_in_reason::stray_reply:
     case packet_in_reason::vnf_miss: to_look_up.push_back(packet); break;
     case packet_in_reason::rewritten:
       translated.items.push_back({{packet.tenant, packet.tuple, path_of_spi(packet.spi), packet.in_port},

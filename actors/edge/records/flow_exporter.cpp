@@ -24,7 +24,8 @@ std::string chain_text_of(const model::service_path& path) {
 
 flow_exporter::flow_exporter(caf::actor_config& config, flow_exporter_settings settings)
     : runtime::observed_actor{config, "flow exporter", edge_names::flow_exporter(settings.node)},
-      settings_{std::move(settings)}, writer_{static_cast<std::uint32_t>(hash_text(settings_.node)) | 1},
+      settings_{std::move(settings)}, writer_{static_cast<std::uint32_t>(hash_text(settings_.node)) | 1,
+                                              settings_.is_biflow},
       logged_at_(settings_.collectors.size(), std::chrono::steady_clock::time_point::min()) {
   for (const auto& [address, port] : settings_.collectors)
     collectors_.emplace_back(address, port);
@@ -42,11 +43,12 @@ void flow_exporter::on_exit() {
   send_messages(true);
 }
 
-std::string flow_exporter::subscriber_of(model::tenant_id tenant, const five_tuple& tuple) const {
+std::string flow_exporter::subscriber_of(model::tenant_id tenant, const five_tuple& tuple,
+                                         std::chrono::steady_clock::time_point began) const {
   if (!settings_.subscriber_of)
     return {};
-  auto label = settings_.subscriber_of(tenant, tuple.source);
-  return label.empty() ? settings_.subscriber_of(tenant, tuple.destination) : label;
+  auto label = settings_.subscriber_of(tenant, tuple.source, began);
+  return label.empty() ? settings_.subscriber_of(tenant, tuple.destination, began) : label;
 }
 
 ipfix::time_point flow_exporter::clock_origin() {
@@ -63,10 +65,11 @@ void flow_exporter::take(const flows_recorded& news) {
   const auto origin = clock_origin();
   for (const auto& flow : news.items) {
     const auto& [service, chain] = names[flow.path];
-    const auto subscriber = subscriber_of(flow.tenant, flow.forward);
+    const auto subscriber = subscriber_of(
+        flow.tenant, flow.forward, std::chrono::steady_clock::time_point{std::chrono::nanoseconds{flow.began_ns}});
     const ipfix::connection of{flow.tenant, flow.forward, origin + std::chrono::nanoseconds{flow.first_ns},
                                origin + std::chrono::nanoseconds{flow.last_ns}, subscriber};
-    writer_.add(ipfix::flow_record{of, flow.counts, flow.end, service, chain});
+    writer_.add(ipfix::flow_record{of, flow.counts, flow.end, service, chain, flow.ports});
   }
   send_messages(false);
   tick_later();
@@ -77,7 +80,7 @@ void flow_exporter::take(const translations_recorded& news) {
   for (const auto& [made, since, until] : news.items) {
     const ip_address nobody{.family = made.translated.source.family};
     const auto original = made.original.value_or(five_tuple{nobody, nobody, 0, 0, made.translated.protocol});
-    const auto subscriber = made.original ? subscriber_of(made.tenant, original) : std::string{};
+    const auto subscriber = made.original ? subscriber_of(made.tenant, original, since) : std::string{};
     const ipfix::connection of{made.tenant, original, origin + since.time_since_epoch(),
                                origin + until.value_or(since).time_since_epoch(), subscriber};
     writer_.add(ipfix::nat_event{of, made.translated, made.instance, until.has_value()});

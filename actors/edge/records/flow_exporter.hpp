@@ -15,8 +15,10 @@
 
 namespace glocal::actors {
 
-/// The label of the subscriber who has an address, or an empty one. Called on the exporter's thread, for each record.
-using subscriber_lookup = std::function<std::string(model::tenant_id, const ip_address&)>;
+/// The label of the subscriber who had an address at a time, or an empty one. Called on the exporter's thread, for each
+/// record.
+using subscriber_lookup =
+    std::function<std::string(model::tenant_id, const ip_address&, std::chrono::steady_clock::time_point)>;
 
 struct flow_exporter_settings {
   std::string node;
@@ -24,6 +26,8 @@ struct flow_exporter_settings {
   std::vector<std::pair<ip_address, std::uint16_t>> collectors{};
   /// Unset: all labels are empty.
   subscriber_lookup subscriber_of{};
+  /// False: each direction of a flow gets a record.
+  bool is_biflow = true;
 };
 
 class flow_exporter : public runtime::observed_actor {
@@ -38,7 +42,8 @@ private:
   void take(const flows_recorded& news);
   void take(const translations_recorded& news);
   /// Of its initiator, or else of its responder.
-  [[nodiscard]] std::string subscriber_of(model::tenant_id tenant, const five_tuple& tuple) const;
+  [[nodiscard]] std::string subscriber_of(model::tenant_id tenant, const five_tuple& tuple,
+                                          std::chrono::steady_clock::time_point began) const;
   /// The wall clock's time when the actor's clock was at 0.
   [[nodiscard]] ipfix::time_point clock_origin();
   void send_messages(bool all);

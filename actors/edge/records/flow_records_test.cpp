@@ -53,7 +53,7 @@ std::string exported(subscriber_lookup labels, const five_tuple& flow) {
   return there.received();
 }
 
-std::string label_of_alice(model::tenant_id tenant, const ip_address& address) {
+std::string label_of_alice(model::tenant_id tenant, const ip_address& address, std::chrono::steady_clock::time_point) {
   return tenant == 7 && address == web_flow.source ? "alice" : "";
 }
 
@@ -80,7 +80,7 @@ TEST_CASE("messages of any records have right lengths and sequence numbers, and 
   const std::string text(2 * ipfix::max_text_bytes, 'x');
   const std::array tuples{web_flow, *parse_five_tuple("udp [fd00::1]:1 > [fd00::2]:53")};
   ipfix::writer writer{5};
-  std::uint32_t added = 0, taken = 0;
+  std::uint32_t added = 0, taken = 0, of_options = 0;
   for (constexpr std::uint32_t records = 2000; added < records;) {
     const ipfix::connection of{.tuple = tuples[dice() % 2]};
     const auto some_text = std::string_view{text}.substr(0, dice() % text.size());
@@ -90,18 +90,30 @@ TEST_CASE("messages of any records have right lengths and sequence numbers, and 
       writer.add(ipfix::nat_event{of, tuples[dice() % 2], some_text});
     if (dice() % 50 == 0)
       writer.repeat_templates();
-    for (const auto& [data, count] : writer.take({}, ++added == records || dice() % 20 == 0)) {
+    for (const auto& [data, count, options] : writer.take({}, ++added == records || dice() % 20 == 0)) {
       REQUIRE(data.size() <= ipfix::max_message_bytes);
       REQUIRE(load_be16(&data[2]) == data.size());
-      REQUIRE(load_be32(&data[8]) == taken);
+      REQUIRE(load_be32(&data[8]) == taken + of_options);
       std::size_t set = 16;
       while (set + 4 < data.size() && load_be16(&data[set + 2]) > 4)
         set += load_be16(&data[set + 2]);
       REQUIRE(set == data.size());
       taken += count;
+      of_options += options;
     }
   }
   CHECK(taken == added);
+}
+
+TEST_CASE("without biflows, each direction that has had packets gets a record") {
+  const auto records_of = [](bool is_biflow, std::uint64_t replies) {
+    ipfix::writer writer{5, is_biflow};
+    writer.add(ipfix::flow_record{.of = {.tuple = web_flow}, .counts = {{3, replies}, {180, 60 * replies}}});
+    return writer.take({}, true).at(0).records;
+  };
+  CHECK(records_of(true, 2) == 1);
+  CHECK(records_of(false, 2) == 2);
+  CHECK(records_of(false, 0) == 1);
 }
 
 TEST_CASE("records that a collector's machine refuses are counted as lost, and those that it takes are not") {

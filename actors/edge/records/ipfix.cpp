@@ -10,6 +10,7 @@ constexpr std::uint16_t version = 10, template_set_id = 2, variable_length = 0xf
 constexpr std::size_t message_header_bytes = 16, set_header_bytes = 4;
 /// A template for each family of a flow, and for each pair of families of a translation.
 constexpr std::uint16_t first_flow_template = 256, first_nat_template = 258;
+constexpr std::uint16_t options_template_set_id = 3, sampling_template = 262;
 /// RFC 5103 section 6.1: an element of this enterprise is IANA's of the same number, in the reverse direction.
 constexpr std::uint32_t reverse_enterprise = 29305;
 
@@ -20,13 +21,17 @@ enum class element : std::uint16_t {
   protocol_identifier = 4,
   source_transport_port = 7,
   source_ipv4_address = 8,
+  ingress_interface = 10,
   destination_transport_port = 11,
   destination_ipv4_address = 12,
+  egress_interface = 14,
   source_ipv6_address = 27,
   destination_ipv6_address = 28,
+  sampling_interval = 34,
   application_description = 94,
   application_name = 96,
   flow_end_reason = 136,
+  observation_domain_id = 149,
   flow_start_milliseconds = 152,
   flow_end_milliseconds = 153,
   post_nat_source_ipv4_address = 225,
@@ -140,14 +145,28 @@ void list_fields(auto& to, const connection& of) {
   to.text(user_name, of.subscriber);
 }
 
-void list_fields(auto& to, const flow_record& record) {
+/// A record of the initiator's direction, and perhaps of the other.
+struct directed_record : flow_record {
+  bool is_biflow = true;
+};
+
+/// 0 is no valid index, and the first port leads to the underlay.
+std::uint32_t interface_of(dataplane::port_id port) {
+  return port == dataplane::no_port ? 1 : port + 1U;
+}
+
+void list_fields(auto& to, const directed_record& record) {
   constexpr std::uint8_t source_is_initiator = 1;
   list_fields(to, record.of);
   to.number(element::packet_delta_count, record.counts.packets[0]);
   to.number(element::octet_delta_count, record.counts.bytes[0]);
-  to.reverse(element::packet_delta_count, record.counts.packets[1]);
-  to.reverse(element::octet_delta_count, record.counts.bytes[1]);
-  to.number(element::biflow_direction, source_is_initiator);
+  if (record.is_biflow) {
+    to.reverse(element::packet_delta_count, record.counts.packets[1]);
+    to.reverse(element::octet_delta_count, record.counts.bytes[1]);
+    to.number(element::biflow_direction, source_is_initiator);
+  }
+  to.number(element::ingress_interface, interface_of(record.ports[0]));
+  to.number(element::egress_interface, interface_of(record.ports[1]));
   to.number(element::flow_end_reason, end_reason_of(record.end));
   to.text(element::application_name, record.service);
   to.text(element::application_description, record.chain);
@@ -173,7 +192,17 @@ std::uint16_t template_id_of(const nat_event& event) {
   return first_nat_template + (event.of.tuple.source.is_v4() ? 0 : 1) + (event.translated.source.is_v4() ? 0 : 2);
 }
 
-bytes all_templates() {
+/// Each of 16 bits: the template's id, its fields, those of its scope; then each field's element and length.
+bytes sampling_options_template() {
+  bytes out;
+  for (const auto word :
+       std::array<std::uint16_t, 7>{sampling_template, 2, 1, static_cast<std::uint16_t>(element::observation_domain_id),
+                                    4, static_cast<std::uint16_t>(element::sampling_interval), 4})
+    put_number(out, word);
+  return out;
+}
+
+bytes all_templates(bool is_biflow) {
   bytes out;
   const auto add = [&](const auto& example) {
     template_fields fields;
@@ -185,7 +214,7 @@ bytes all_templates() {
   const ip_address v6{.family = ip_family::v6};
   const std::array tuples{five_tuple{}, five_tuple{v6, v6}};
   for (const auto& tuple : tuples) {
-    add(flow_record{{.tuple = tuple}});
+    add(directed_record{{{.tuple = tuple}}, is_biflow});
     for (const auto& translated : tuples)
       add(nat_event{{.tuple = tuple}, translated});
   }
@@ -201,7 +230,7 @@ void writer::append(std::uint16_t set_id, const bytes& content, std::uint32_t re
     messages_.emplace_back().data.reserve(max_message_bytes);
     messages_.back().data.resize(message_header_bytes);
   }
-  auto& [data, count] = messages_.back();
+  auto& [data, count, options] = messages_.back();
   if (!fits || load_be16(data.data() + set_at_) != set_id) {
     set_at_ = data.size();
     put_number(data, set_id);
@@ -209,13 +238,19 @@ void writer::append(std::uint16_t set_id, const bytes& content, std::uint32_t re
   }
   data.insert(data.end(), content.begin(), content.end());
   store_be16(data.data() + set_at_ + 2, static_cast<std::uint16_t>(data.size() - set_at_));
-  count += records;
+  (set_id == sampling_template ? options : count) += records;
 }
 
 template <class Record>
 void writer::add(std::uint16_t template_id, const Record& record) {
-  if (!std::exchange(has_sent_templates_, true))
-    append(template_set_id, all_templates(), 0);
+  if (!std::exchange(has_sent_templates_, true)) {
+    append(template_set_id, all_templates(is_biflow_), 0);
+    append(options_template_set_id, sampling_options_template(), 0);
+    bytes every_packet;
+    put_number(every_packet, domain_);
+    put_number(every_packet, std::uint32_t{1});
+    append(sampling_template, every_packet, 1);
+  }
   scratch_.clear();
   value_fields values{scratch_};
   list_fields(values, record);
@@ -223,7 +258,17 @@ void writer::add(std::uint16_t template_id, const Record& record) {
 }
 
 void writer::add(const flow_record& record) {
-  add(template_id_of(record), record);
+  const auto& [packets, octets] = record.counts;
+  if (is_biflow_ || packets[0] > 0 || packets[1] == 0)
+    add(template_id_of(record), directed_record{record, is_biflow_});
+  if (is_biflow_ || packets[1] == 0)
+    return;
+  directed_record replies{record, false};
+  replies.of.tuple = record.of.tuple.reversed();
+  replies.counts.packets[0] = packets[1];
+  replies.counts.bytes[0] = octets[1];
+  std::swap(replies.ports[0], replies.ports[1]);
+  add(template_id_of(record), replies);
 }
 
 void writer::add(const nat_event& event) {
@@ -234,13 +279,13 @@ std::vector<message> writer::take(time_point now, bool all) {
   const auto end = messages_.end() - (all || messages_.empty() ? 0 : 1);
   std::vector<message> out{std::make_move_iterator(messages_.begin()), std::make_move_iterator(end)};
   messages_.erase(messages_.begin(), end);
-  for (auto& [data, records] : out) {
+  for (auto& [data, records, options] : out) {
     store_be16(data.data(), version);
     store_be16(data.data() + 2, static_cast<std::uint16_t>(data.size()));
     store_be32(data.data() + 4, static_cast<std::uint32_t>(std::chrono::system_clock::to_time_t(now)));
     store_be32(data.data() + 8, sequence_); // of the records before this message
     store_be32(data.data() + 12, domain_);
-    sequence_ += records;
+    sequence_ += records + options;
   }
   return out;
 }

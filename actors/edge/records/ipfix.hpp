@@ -31,6 +31,8 @@ struct flow_record {
   /// Nothing while it goes on.
   std::optional<dataplane::removal> end{};
   std::string_view service{}, chain{};
+  /// As of dataplane::flow_usage.
+  std::array<dataplane::port_id, 2> ports{dataplane::no_port, dataplane::no_port};
 };
 
 /// It has happened at `of.last`.
@@ -48,14 +50,17 @@ inline constexpr std::size_t max_message_bytes = 1400;
 
 struct message {
   bytes data;
-  /// Those of data; templates do not count.
+  /// Those of flows and translations.
   std::uint32_t records = 0;
+  /// Those of options, which count in the sequence number too.
+  std::uint32_t options = 0;
 };
 
 /// The messages of one observation domain.
 class writer {
 public:
-  explicit writer(std::uint32_t domain) : domain_{domain} {}
+  /// @param is_biflow false: a flow has a record for each direction that has had packets.
+  explicit writer(std::uint32_t domain, bool is_biflow = true) : domain_{domain}, is_biflow_{is_biflow} {}
 
   void add(const flow_record& record);
   void add(const nat_event& event);
@@ -70,6 +75,7 @@ private:
   void append(std::uint16_t set_id, const bytes& content, std::uint32_t records);
 
   const std::uint32_t domain_;
+  const bool is_biflow_;
   std::uint32_t sequence_ = 0;
   bool has_sent_templates_ = false;
   /// Without their headers' values. The last is open, and its last set begins at `set_at_`.

@@ -95,6 +95,24 @@ void chain_chooser::refresh_ring(const std::string& vnf_class) {
   ring->second = subscriber_ring{std::move(reached)};
 }
 
+shared_chain chain_chooser::kept_to(const shared_chain& chosen, const std::vector<std::string>& used,
+                                    explanation* why) const {
+  std::vector<std::string> out;
+  for (std::size_t place = 0; place < used.size() && used.size() == chosen.instances().size(); ++place) {
+    const auto& wanted = chosen.instances()[place];
+    if (wanted == used[place] || wanted == model::not_crossed)
+      continue;
+    if (const auto ring = rings_.find(classes_[place]); ring == rings_.end() || !ring->second.contains(used[place]))
+      continue;
+    if (out.empty())
+      out = chosen.instances();
+    out[place] = used[place];
+    if (why != nullptr)
+      why->reason += "; but its running flows cross " + used[place];
+  }
+  return out.empty() ? chosen : shared_chain{std::move(out)};
+}
+
 shared_chain chain_chooser::of_subscriber(const shared_chain& chosen, model::tenant_id tenant,
                                           const ip_address& subscriber, explanation* why) const {
   auto out = chosen.instances();

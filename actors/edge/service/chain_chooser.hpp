@@ -95,6 +95,10 @@ public:
 
   /// The same for flows that are to share a chain; 0 without `reuse`.
   [[nodiscard]] std::uint64_t similarity(model::tenant_id tenant, const five_tuple& tuple) const;
+  [[nodiscard]] bool has_class_per_subscriber() const noexcept { return !rings_.empty(); }
+  /// `chosen`, with the instances of such classes that `used` has, where these still take flows.
+  [[nodiscard]] shared_chain kept_to(const shared_chain& chosen, const std::vector<std::string>& used,
+                                     explanation* why) const;
 
 private:
   using places = std::array<std::uint8_t, policy::max_layers>;

@@ -57,6 +57,7 @@ caf::behavior edge_controller::make_behavior() {
         is_stale_ = false;
         reconcile();
       },
+      [this](caf::timeout_atom) { look_for_acceptance(); },
       [this](const agent_started&) { bind(); },
       [this](const visitor_news& host) { welcome(host); },
       [this](const mapping_erased& row) {
@@ -200,6 +201,31 @@ void edge_controller::tell_lease_regained() {
 // --- The catalogue
 // ----------------------------------------------------------------------------------------------------
 
+void edge_controller::follow_catalogue() {
+  memory_.follow(catalogue_.now());
+  mark_stale();
+  if (!std::exchange(is_looking_for_acceptance_, true))
+    look_for_acceptance();
+}
+
+/// Read anew, and not watched: the row of the former store must not speak for this one.
+void edge_controller::look_for_acceptance() {
+  if (memory_.lost().empty()) {
+    is_looking_for_acceptance_ = has_raised_alarm_ = false;
+    return;
+  }
+  store_.get(store::table::placement, std::string{model::acceptance::key},
+             [this](const expected<store::op_result, store::store_error>& got) {
+               if (got && got->found && memory_.accept(model::acceptance::time_in(got->found->value)))
+                 follow_catalogue();
+               if (got && !memory_.lost().empty() && !std::exchange(has_raised_alarm_, true))
+                 spdlog::error("the store has lost {} services or their latest versions, and this edge keeps them in "
+                               "force; restore a backup, apply them again, or run 'glocal store accept'",
+                               memory_.lost().size());
+               delayed_send(this, grant_pause, caf::timeout_atom::value);
+             });
+}
+
 void edge_controller::watch_paths() {
   (void)store_.watch(store::table::paths, "", [this](const watch_event& event) {
     const auto id = model::keys::parse_path(event.entry.key);
@@ -235,7 +261,8 @@ bool edge_controller::is_presumed(const model::service& of_file) const {
 }
 
 std::map<std::string, model::service> edge_controller::wanted_services() const {
-  auto wanted = catalogue_.now().services;
+  auto wanted = memory_.lost();
+  wanted.insert(catalogue_.now().services.begin(), catalogue_.now().services.end());
   for (const auto& service : settings_.presumed_services)
     if (is_presumed(service))
       wanted.emplace(service.name, service);
@@ -337,7 +364,9 @@ void edge_controller::bind() {
 }
 
 runtime::state_entries edge_controller::state_summary() const {
-  runtime::state_list services;
+  runtime::state_list services, lost;
+  for (const auto& [name, service] : memory_.lost())
+    lost.push_back(name);
   for (const auto& [name, binding] : bound_)
     services.push_back(name);
   const auto presumed = static_cast<std::size_t>(
@@ -347,6 +376,7 @@ runtime::state_entries edge_controller::state_summary() const {
           {"leases_lost", leases_lost_},
           {"catalogue", catalogue_.now().stored.head.id.generation},
           {"services", services},
+          {"lost_services", lost},
           {"services_presumed", presumed},
           {"mappings", mappings_.size()}};
 }

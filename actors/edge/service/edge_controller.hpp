@@ -6,9 +6,10 @@
 // need not be there for an edge to start. A service that was removed keeps a module, without rules, for as long as the
 // store has a path of it: its flows go on, and their rows need somebody. The catalogue of a new store is empty until a
 // MANO has begun it with the cluster file's services. Until then the edge presumes those of its own file: "no services"
-// would let their flows pass without their chains.
+// would let their flows pass without their chains. For the same reason it keeps those that the store has lost.
 
 #include "actors/catalogue/catalogue_follower.hpp"
+#include "actors/catalogue/service_memory.hpp"
 #include "actors/edge/service/chain_classes.hpp"
 #include "actors/edge/shared/edge_shared_state.hpp"
 #include "actors/edge/shared/left_rows.hpp"
@@ -55,6 +56,8 @@ struct edge_controller_settings : edge_shared_state {
   ip_address rloc;
   /// Of the cluster file.
   std::vector<model::service> presumed_services;
+  /// As of service_memory.
+  std::filesystem::path services_file;
   /// As of service_module_settings.
   runtime::transport transport;
 };
@@ -86,6 +89,8 @@ private:
   void tell_lease_regained();
   void welcome(const visitor_news& host);
 
+  void follow_catalogue();
+  void look_for_acceptance();
   void watch_paths();
   [[nodiscard]] bool is_presumed(const model::service& of_file) const;
   [[nodiscard]] std::map<std::string, model::service> wanted_services() const;
@@ -114,11 +119,13 @@ private:
   std::set<std::string> welcoming_;
   /// Times the lease ran out.
   std::uint64_t leases_lost_ = 0;
-  catalogue_follower catalogue_{
-      *this,
-      store_,
-      {},
-      {[this](const catalogue_view&) { mark_stale(); }, [this](std::string what) { note_error(std::move(what)); }}};
+  catalogue_follower catalogue_{*this,
+                                store_,
+                                {},
+                                {[this](const catalogue_view&) { follow_catalogue(); },
+                                 [this](std::string what) { note_error(std::move(what)); }}};
+  service_memory memory_{settings_.services_file};
+  bool is_looking_for_acceptance_ = false, has_raised_alarm_ = false;
   /// Classes that rewrite, as the agent is told.
   std::set<std::string> rewriting_;
   /// By service, of those that have any: its paths and their tenants.

@@ -62,6 +62,18 @@ void flow_reconciler::start() {
   erase_left_rows();
 }
 
+std::optional<remembered_flow> flow_reconciler::forget(const connection_key& of) {
+  auto gone = flows_.extract(of);
+  if (gone)
+    subscribers_.remove(gone->of);
+  return gone;
+}
+
+void flow_reconciler::follow_subscribers() {
+  if (!std::exchange(follows_subscribers_, true))
+    flows_.for_each([this](const remembered_flow& flow) { subscribers_.add(flow.of, flow.path); });
+}
+
 model::flow_record flow_reconciler::record_of(const remembered_flow& flow) const {
   return {context_.settings.service.name,
           context_.settings.edge,
@@ -83,6 +95,8 @@ remembered_flow* flow_reconciler::remember(const remembered_flow& flow, std::uin
     return nullptr;
   if (!is_on_path)
     paths_.join(flow.path);
+  if (follows_subscribers_)
+    subscribers_.add(flow.of, flow.path);
   return &flows_.add(flow, hash);
 }
 
@@ -156,7 +170,7 @@ flow_eraser::keeper flow_reconciler::keeper_of_flows() {
 void flow_reconciler::forget(const flows_ended& ended) {
   for (const auto& flow : ended.items) {
     ++ended_;
-    const auto known = flows_.extract({flow.tenant, flow.forward});
+    const auto known = forget({flow.tenant, flow.forward});
     if (known)
       paths_.leave(known->path);
     eraser_.add({flow.tenant, flow.forward}, known && known->state == flow_state::published ? known->version : 0);
@@ -376,6 +390,12 @@ void flow_reconciler::settle(const connection_key& of, const expected<store::op_
 
 /// The decision that the row has stays. If the row is a former process's, it would go with that one's lease.
 void flow_reconciler::keep_to(const connection_key& of, const model::flow_record& winner, const store::op_result& met) {
+  // Left by an earlier flow of this tuple, which has ended here while the store was away.
+  if (auto& own = *flows_.find(of); !met.ok() && winner.initiator == context_.settings.edge &&
+                                    met.found->lease == context_.settings.lease && winner.path != own.path) {
+    advance(own, flow_event::row_needed);
+    return publish_remembered(own, met.found->version);
+  }
   if (winner.initiator != context_.settings.edge || winner.path != flows_.find(of)->path)
     yield(of, winner, met.found->version);
   auto* own = flows_.find(of);
@@ -448,7 +468,7 @@ void flow_reconciler::yield(const connection_key& of, const model::flow_record& 
   switch_.answer(std::move(answers));
   if (winner.initiator == context_.settings.edge && !passes_on(winner, host))
     (void)remember(winner, version); // there is room: it takes the place of its former self
-  else if (const auto gone = flows_.extract(of))
+  else if (const auto gone = forget(of))
     paths_.leave(gone->path);
 }
 

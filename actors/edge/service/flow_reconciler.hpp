@@ -15,6 +15,7 @@
 #include "actors/edge/service/path_registry.hpp"
 #include "actors/edge/service/proposed_flow.hpp"
 #include "actors/edge/service/service_context.hpp"
+#include "actors/edge/service/subscriber_paths.hpp"
 #include "actors/edge/service/switch_link.hpp"
 #include "actors/edge/shared/flow_eraser.hpp"
 #include "actors/edge/shared/flow_memory.hpp"
@@ -77,8 +78,12 @@ public:
   [[nodiscard]] counters count() const noexcept {
     return {ended_, yielded_, unpublished_.size() + publishing_, eraser_.size()};
   }
+  /// subscribers() is empty before the first call.
+  void follow_subscribers();
+  [[nodiscard]] const subscriber_paths& subscribers() const noexcept { return subscribers_; }
 
 private:
+  std::optional<remembered_flow> forget(const connection_key& of);
   [[nodiscard]] model::flow_record record_of(const remembered_flow& flow) const;
   /// The flow starts anew in state `proposed`. nullptr when there is no room.
   /// @param is_on_path it is counted there already.
@@ -127,6 +132,8 @@ private:
   bool is_cut_off_ = false;
   std::chrono::steady_clock::time_point last_failure_;
   std::uint64_t ended_ = 0, yielded_ = 0;
+  subscriber_paths subscribers_;
+  bool follows_subscribers_ = false;
 };
 
 } // namespace glocal::actors

@@ -19,6 +19,13 @@ constexpr unsigned looks_of_drained = 3;
 /// Some 15 KB.
 constexpr std::size_t locator_rows_together = 64;
 
+std::set<std::string> causes_in(const attachment_condition& condition) {
+  auto out = condition.unusable_for;
+  if (condition.missing.is_isolated)
+    out.insert("it reaches no edge that its traffic needs");
+  return out;
+}
+
 } // namespace
 
 locator_keeper::locator_keeper(caf::actor_config& config, locator_keeper_settings settings,
@@ -142,9 +149,14 @@ void locator_keeper::look_later() {
 runtime::state_entries locator_keeper::state_summary() const {
   const auto standing = settings_.offers->standing();
   runtime::state_list unusable, silent;
-  for (const auto& [attachment, offer] : settings_.offers->attachments())
-    for (const auto& cause : offer.unusable_for)
-      unusable.push_back(fmt::format("{}: {}", attachment, cause));
+  for (const auto& [attachment, offer] : settings_.offers->attachments()) {
+    const auto v4 = causes_in(offer.v4), v6 = causes_in(offer.v6);
+    for (const auto& cause : v4)
+      unusable.push_back(fmt::format("{}: {}{}", attachment, cause, v6.contains(cause) ? "" : " (IPv4)"));
+    for (const auto& cause : v6)
+      if (!v4.contains(cause))
+        unusable.push_back(fmt::format("{}: {} (IPv6)", attachment, cause));
+  }
   for (const auto& edge : settings_.offers->silent_edges())
     silent.push_back(edge);
   return {{"ready", is_published()},        {"locators", wanted_.size()}, {"draining", standing.is_draining},

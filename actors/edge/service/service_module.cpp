@@ -116,6 +116,8 @@ void service_module::decide(const packet_in_batch& batch) {
     chain_chooser::explanation why;
     auto chain = chooser_.choose(packet.tenant, packet.tuple, now, packet.trace != 0 ? &why : nullptr, egress);
     note_script_error(chooser_.script_error());
+    if (chain && chooser_.has_class_per_subscriber())
+      keep_subscriber(packet, *chain, packet.trace != 0 ? &why : nullptr);
     if (chain)
       propose({packet, hashes_[i], std::move(*chain)}, why, made);
     else
@@ -124,6 +126,15 @@ void service_module::decide(const packet_in_batch& batch) {
   if (!questions.empty())
     ask_mano(std::move(for_mano), std::move(questions));
   carry_out(std::move(made));
+}
+
+void service_module::keep_subscriber(const dataplane::packet_in& packet, shared_chain& chain,
+                                     chain_chooser::explanation* why) {
+  flows_.follow_subscribers();
+  const auto paths = flows_.subscribers().of(connection_of(packet));
+  for (auto path = paths.rbegin(); path != paths.rend(); ++path)
+    if (const auto* used = *path != 0 ? paths_.published().chain_of(*path) : nullptr)
+      chain = chooser_.kept_to(chain, *used, why);
 }
 
 void service_module::ask_mano(std::vector<dataplane::packet_in> packets,
@@ -362,6 +373,8 @@ caf::result<foretold_decision> service_module::foretell(const foretell_decision&
     auto chooser = chooser_;
     chain_chooser::explanation why;
     auto chain = chooser.choose(packet.tenant, packet.tuple, clock().now().time_since_epoch(), &why, question.egress);
+    if (chain && chooser_.has_class_per_subscriber())
+      keep_subscriber(packet, *chain, &why);
     foretell_path(packet, std::move(chain), std::move(why), {}, promise);
   }
   return promise;

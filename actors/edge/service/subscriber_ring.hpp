@@ -10,6 +10,7 @@
 #include "actors/policy/random_source.hpp"
 #include "base/hash.hpp"
 
+#include <algorithm>
 #include <string>
 #include <vector>
 
@@ -24,6 +25,9 @@ public:
   }
 
   [[nodiscard]] bool empty() const noexcept { return instances_.empty(); }
+  [[nodiscard]] bool contains(const std::string& instance) const noexcept {
+    return std::ranges::find(seeds_, hash_text(instance)) != seeds_.end();
+  }
 
   /// REQUIRES: !empty(). Cost: about 1 ns for each instance.
   [[nodiscard]] const std::string& instance_of(model::tenant_id tenant, const ip_address& subscriber) const noexcept {

@@ -12,11 +12,29 @@ void edge_offers::offer(const std::string& attachment, std::set<ip_prefix> learn
   });
 }
 
-void edge_offers::set_usable(const std::string& attachment, const std::string& cause, bool is_usable) {
+void edge_offers::set_usable(const std::string& attachment, const std::string& cause,
+                             const std::map<ip_family, bool>& known) {
+  if (known.empty())
+    return;
   change([&] {
-    auto& causes = attachments_[attachment].unusable_for;
-    return is_usable ? causes.erase(cause) > 0 : causes.insert(cause).second;
+    bool is_news = false;
+    for (const auto family : {ip_family::v4, ip_family::v6}) {
+      auto& causes = attachments_[attachment].of(family).unusable_for;
+      const bool is_usable = (known.contains(family) ? known.find(family) : known.begin())->second;
+      is_news |= is_usable ? causes.erase(cause) > 0 : causes.insert(cause).second;
+    }
+    return is_news;
   });
+}
+
+void edge_offers::set_missing(const std::string& attachment, ip_family family, missing_reach missing) {
+  change([&] { return std::exchange(attachments_[attachment].of(family).missing, missing) != missing; });
+}
+
+missing_reach edge_offers::missing(const std::string& attachment, ip_family family) const {
+  const std::lock_guard lock{state_mutex_};
+  const auto found = attachments_.find(attachment);
+  return found != attachments_.end() ? found->second.of(family).missing : missing_reach{};
 }
 
 void edge_offers::set(bool edge_standing::*what, bool value) {

@@ -14,7 +14,8 @@ std::string text_of(const model::match_sets& named) {
   return out;
 }
 
-std::string edge_sets::label_of(model::tenant_id tenant, const ip_address& address) const {
+std::string edge_sets::label_at(model::tenant_id tenant, const ip_address& address,
+                                members::label_history::time_point when) const {
   const std::lock_guard lock{mutex_};
   for (const auto& [name, held] : sets_) {
     if (!held.members || !uses_)
@@ -22,8 +23,8 @@ std::string edge_sets::label_of(model::tenant_id tenant, const ip_address& addre
     if (const auto use = uses_->find(name); use == uses_->end() ? tenant != 0 : !use->second.tenants.contains(tenant))
       continue;
     const std::lock_guard of_members{held.members->mutex};
-    if (const auto label = held.members->list.label_of(address); !label.empty())
-      return std::string{label};
+    if (auto label = held.members->former_labels.label_at(held.members->list, address, when); !label.empty())
+      return label;
   }
   return {};
 }
@@ -48,6 +49,15 @@ dataplane::membership edge_sets::ask(const model::match_sets& named, const datap
   auto out = dataplane::membership::no;
   if (const auto all = questions(named))
     dataplane::ask_sets(*all, {&packet, 1}, {&out, 1});
+  return out;
+}
+
+std::vector<std::string> edge_sets::missing() const {
+  std::vector<std::string> out;
+  const std::lock_guard lock{mutex_};
+  for (const auto& [name, use] : uses_.value_or(set_uses{}))
+    if (is_listed_ && !sets_.contains(name))
+      out.push_back(name);
   return out;
 }
 

@@ -7,7 +7,7 @@
 //
 // Threading: thread-safe. Listeners run on the thread that made the change, and must not call back.
 
-#include "actors/members/member_list.hpp"
+#include "actors/members/label_history.hpp"
 #include "actors/model/model.hpp"
 #include "dataplane/classify/member_classifier.hpp"
 
@@ -21,6 +21,8 @@ namespace glocal::actors {
 /// Members that one thread changes, with `mutex` held, while others look up labels.
 struct shared_members {
   members::member_list list;
+  /// Empty unless edge_sets::keeps_former_labels.
+  members::label_history former_labels;
   mutable std::mutex mutex;
 };
 
@@ -41,11 +43,21 @@ class edge_sets {
 public:
   /// The label of the longest prefix around `address`, in the first set that has one; else empty. The sets are those
   /// that the tenant's services name, and for tenant 0 also those that no service names. Cost: about 1 us for each set.
-  [[nodiscard]] std::string label_of(model::tenant_id tenant, const ip_address& address) const;
+  [[nodiscard]] std::string label_of(model::tenant_id tenant, const ip_address& address) const {
+    return label_at(tenant, address, members::label_history::time_point::max());
+  }
+  /// The same as it was at that time.
+  [[nodiscard]] std::string label_at(model::tenant_id tenant, const ip_address& address,
+                                     members::label_history::time_point when) const;
+  /// Somebody asks label_at(). Set before the sets are read.
+  bool keeps_former_labels = false;
 
   /// What a rule that names these sets has to ask. Nothing when one of them is empty, so that no packet fits.
   [[nodiscard]] std::optional<std::vector<dataplane::set_question>> questions(const model::match_sets& named) const;
   [[nodiscard]] dataplane::membership ask(const model::match_sets& named, const dataplane::packet_fields& packet) const;
+
+  /// Those that a service names, and that the store does not have.
+  [[nodiscard]] std::vector<std::string> missing() const;
 
   /// Each rises with a change: of what questions() gives, and of the members within a table.
   struct versions {

@@ -101,6 +101,8 @@ struct program_flows {
   std::vector<dataplane::install_flow> installs;
   std::vector<dataplane::refuse> refusals;
   std::vector<dataplane::disown_flow> disowned;
+  /// `paths` take the place of those that the store has said, until it says more.
+  bool replaces_paths = false;
 };
 
 /// Edge controller → switch agent: the services of this edge, complete.

@@ -10,9 +10,11 @@ own_locators own_locators_of(const std::vector<attachment_view>& attachments, co
   for (const auto& attachment : attachments) {
     const auto found = offers.find(attachment.name);
     const auto& offer = found != offers.end() ? found->second : nothing;
-    own_locator locator{attachment.port, attachment.locator};
-    locator.says.state = !offer.unusable_for.empty() ? unusable : standing.is_draining ? draining : usable;
     const auto add = [&](const ip_prefix& prefix) {
+      own_locator locator{attachment.port, attachment.locator};
+      locator.says.state = !offer.of(prefix.address.family).is_usable() ? unusable
+                           : standing.is_draining                       ? draining
+                                                                        : usable;
       auto& best = out.try_emplace({attachment.tenant, prefix}, locator).first->second;
       if (std::pair{locator.says.state, locator.says.priority} < std::pair{best.says.state, best.says.priority})
         best = locator;

@@ -53,6 +53,9 @@ void add_set_matches(set_classifier::tenant_rules& to, const std::vector<set_mat
     const auto questions = sets.questions(named);
     if (!questions)
       continue;
+    for (const auto& [table, subject] : *questions)
+      if (table && subject != set_subject::destination && std::ranges::count(to.subscribers, table) == 0)
+        to.subscribers.push_back(table);
     if (!named.set.empty() || !rules_by_packet(rules).empty())
       by_packet.push_back(by_packet_for_members(rules.front(), *questions));
     for (const auto& each : rules) {

@@ -53,8 +53,8 @@ caf::behavior link_prober::make_behavior() {
   for (const auto& [port, gateway] : settings_.gateways)
     give_slot(gateways_.emplace_back(way{.to = gateway, .through = port}), --slot);
   for (const auto& each : settings_.uplinks)
-    if (!each.router.is_unspecified())
-      give_slot(routers_.emplace_back(way{.to = each.router, .through = each.port}), --slot);
+    for (const auto& router : each.routers)
+      give_slot(routers_.emplace_back(way{.to = router, .through = each.port}), --slot);
   watch_global_state();
   measured_ = clock().now();
   look();
@@ -74,13 +74,19 @@ caf::behavior link_prober::make_behavior() {
 
 void link_prober::watch_global_state() {
   (void)store_.watch(store::table::instances, "", [this](const watch_event& event) {
-    if (const auto instance = value_of<model::vnf_instance>(event))
+    const auto instance = value_of<model::vnf_instance>(event);
+    if (!settings_.uplinks.empty() && (instance || event.what == watch_event::kind::erase))
+      needed_.follow_instance(event.entry.key, instance);
+    if (instance)
       follow("instance/" + event.entry.key, {{instance->node, instance->rloc}});
     else if (event.what == watch_event::kind::erase)
       follow("instance/" + event.entry.key, {});
   });
   (void)store_.watch(store::table::mappings, "", [this](const watch_event& event) {
-    if (const auto mapping = value_of<model::eid_mapping>(event))
+    const auto mapping = value_of<model::eid_mapping>(event);
+    if (!settings_.uplinks.empty() && (mapping || event.what == watch_event::kind::erase))
+      needed_.follow_mapping(event.entry.key, mapping);
+    if (mapping)
       follow("mapping/" + event.entry.key,
              {{mapping->node, mapping->rloc, mapping->eid.length, mapping->locator.has_value()}});
     else if (event.what == watch_event::kind::erase)
@@ -242,28 +248,36 @@ void link_prober::look_at_locators() {
   if (looks_ < failures) // a former prober may have known more
     return;
   const auto now = clock().now();
-  std::set<std::string> silent;
+  std::set<std::string> silent, silent_locators;
   for (auto& [node, to] : links_) {
-    if (to.is_locator && have_missed(to.ways, failures))
+    if (have_missed(to.ways, to.is_locator ? failures : settings_.failures))
       to.lost_at = now;
-    if (to.lost_at && now - *to.lost_at < settings_.locator_settle)
-      silent.insert(node);
+    if (!to.lost_at || now - *to.lost_at >= settings_.locator_settle)
+      continue;
+    silent.insert(node);
+    if (to.is_locator)
+      silent_locators.insert(node);
   }
-  settings_.offers->set_silent_edges(std::move(silent));
+  settings_.offers->set_silent_edges(std::move(silent_locators));
+  for (const auto& each : settings_.uplinks)
+    for (const auto family : {ip_family::v4, ip_family::v6})
+      settings_.offers->set_missing(each.attachment.name, family, needed_.missing(each.attachment, family, silent));
   settings_.offers->set(&edge_standing::is_cut_off, is_cut_off(failures));
 }
 
 void link_prober::look_at_uplinks() {
   count_pings(routers_);
   for (const auto& each : settings_.uplinks) {
-    settings_.offers->set_usable(each.attachment, "no carrier", each.has_carrier());
-    const auto router = std::ranges::find(routers_, each.port, &way::through);
-    if (router == routers_.end() || !has_answered(*router))
-      continue;
-    if (missed(*router) >= settings_.locator_failures)
-      router->silent_at = clock().now();
-    settings_.offers->set_usable(each.attachment, "its router does not answer",
-                                 !router->silent_at || clock().now() - *router->silent_at >= settings_.locator_settle);
+    settings_.offers->set_usable(each.attachment.name, "no carrier", each.has_carrier());
+    std::map<ip_family, bool> answers;
+    for (auto& router : routers_) {
+      if (router.through != each.port || !has_answered(router))
+        continue;
+      if (missed(router) >= settings_.locator_failures)
+        router.silent_at = clock().now();
+      answers[router.to.family] = !router.silent_at || clock().now() - *router.silent_at >= settings_.locator_settle;
+    }
+    settings_.offers->set_usable(each.attachment.name, "its router does not answer", answers);
   }
   ping(routers_);
 }

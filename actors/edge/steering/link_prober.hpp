@@ -23,6 +23,7 @@
 #include "actors/edge/shared/edge_offers.hpp"
 #include "actors/edge/shared/messages.hpp"
 #include "actors/edge/steering/link_targets.hpp"
+#include "actors/edge/steering/needed_edges.hpp"
 #include "actors/store/client/actor_store.hpp"
 #include "dataplane/southbound/counters.hpp"
 #include "runtime/actor/directory.hpp"
@@ -44,10 +45,10 @@ inline constexpr std::size_t max_links = dataplane::max_checks - first_link_slot
 
 /// An attachment whose traffic other edges can take.
 struct watched_uplink {
-  std::string attachment;
+  needing_attachment attachment;
   dataplane::port_id port = dataplane::no_port;
-  /// Unspecified: there is none to ping.
-  ip_address router;
+  /// To ping: at most one for each IP version.
+  std::vector<ip_address> routers;
   /// Whether its device has a link, as far as that is known. Called from the prober's actor.
   std::function<bool()> has_carrier = [] { return true; };
 };
@@ -71,7 +72,7 @@ struct link_prober_settings {
   /// The next routers, by port. None that is an edge itself: it can't tell which of the two is gone.
   std::map<dataplane::port_id, ip_address> gateways{};
   std::vector<watched_uplink> uplinks{};
-  /// Is told of silent locators, of lost uplinks, and whether this edge is cut off. Null: nobody is.
+  /// Is told of silent locators, of lost uplinks, and of what this edge can't reach. Null: nobody is.
   std::shared_ptr<edge_offers> offers{};
 };
 
@@ -109,7 +110,7 @@ private:
     std::size_t used = 0;
     link_targets::published when = link_targets::published::never;
     bool is_locator = false;
-    /// When all its ways last missed `locator_failures` pings.
+    /// When all its ways last missed too many pings.
     std::optional<std::chrono::steady_clock::time_point> lost_at{};
     /// Of those that are published if so.
     bool is_near = false;
@@ -160,6 +161,8 @@ private:
   const std::shared_ptr<runtime::directory> directory_;
   actor_store store_;
   link_targets targets_{settings_.node};
+  /// Empty without uplinks.
+  needed_edges needed_{settings_.node};
   bool are_links_stale_ = false, has_instances_ = false, are_detours_new_ = false;
   std::map<std::string, link> links_;
   /// Those of this period that are still to come, those that chains need first.
@@ -170,7 +173,7 @@ private:
   /// Changes that it may publish now.
   double allowance_ = 0;
   std::vector<way> gateways_;
-  /// To the routers of `settings_.uplinks` that have one.
+  /// To the routers of `settings_.uplinks`.
   std::vector<way> routers_;
   std::set<std::string> silent_;
   /// Those with links to look at, and the first that counts since this edge was cut off.

@@ -210,6 +210,14 @@ void path_keeper::mark_stale() {
 /// under way.
 void path_keeper::sweep() {
   delayed_send(this, sweep_period, runtime::sweep_atom_v);
+  for (const auto& [id, change] : changing_)
+    if (!overdue_.insert(id).second && !provisional_.contains(id))
+      use_provisionally(change);
+  std::vector<path_steering::change> unwritten;
+  unwritten.reserve(provisional_.size());
+  for (const auto& [id, change] : provisional_)
+    unwritten.push_back(change);
+  apply(std::move(unwritten), repaired_);
   unreachable_.empty() ? mark_stale() : stand_in();
   ask_for_instances();
 }
@@ -266,7 +274,14 @@ void path_keeper::ask_for_instances() {
   }
 }
 
-caf::result<runtime::wire_message> path_keeper::on_request(const runtime::wire_message& message) const {
+caf::result<runtime::wire_message> path_keeper::on_request(const runtime::wire_message& message) {
+  if (message.kind == mano_kind::provisional_path) {
+    const auto path = model::decode<model::service_path>(message.text());
+    if (!path)
+      return runtime::transport_errc::malformed;
+    tell_agent(*path);
+    return runtime::make_message(mano_kind::provisional_path, std::string_view{});
+  }
   auto asked = message.kind == mano_kind::instances_in_use ? model::decode<model::instances_in_use>(message.text())
                                                            : std::nullopt;
   if (!asked)
@@ -300,8 +315,10 @@ void path_keeper::measure_paths() {
 
 double path_keeper::load_of(model::path_id id) const {
   const auto account = settings_.accounts->find(id);
-  return account ? path_steering::load_of(static_cast<double>(counters_.paths[*account].flows_here.value()),
-                                          rates_[*account])
+  return account ? path_steering::load_of(
+                       std::max(0.0, static_cast<double>(counters_.paths[*account].flows_here.value()) -
+                                         static_cast<double>(counters_.paths[*account].idle_here.value())),
+                       rates_[*account])
                  : 0;
 }
 
@@ -310,7 +327,8 @@ void path_keeper::apply(std::vector<path_steering::change> changes, std::uint64_
     delayed_send(this, changes_period, changes_due{});
   std::erase_if(changes, [this](const auto& change) {
     const auto id = change.path.id;
-    return changing_.contains(id) || ++changed_lately_[id] > most_changes_of_a_path || !changing_.insert(id).second;
+    return changing_.contains(id) || ++changed_lately_[id] > most_changes_of_a_path ||
+           !changing_.try_emplace(id, change).second;
   });
   const auto write = [](const path_steering::change& change) {
     return store::compare_and_set_op{store::table::paths, model::keys::path(change.path.id), model::encode(change.path),
@@ -319,9 +337,13 @@ void path_keeper::apply(std::vector<path_steering::change> changes, std::uint64_
   store::send_in_batches(std::move(changes), write, [this, &counted](auto operations, auto some) {
     store_.execute(std::move(operations), [this, &counted, some = std::move(some)](
                                               const expected<std::vector<store::op_result>, store::store_error>& done) {
-      for (const auto& change : some)
+      for (const auto& change : some) {
         changing_.erase(change.path.id);
+        overdue_.erase(change.path.id);
+      }
       if (!done || done->size() != some.size()) {
+        for (const auto& change : some)
+          use_provisionally(change);
         ++failures_;
         note_error("cannot write path changes to the store, will retry: " +
                    std::string{done ? "incomplete reply" : store::name(done.error())});
@@ -342,8 +364,37 @@ void path_keeper::apply(std::vector<path_steering::change> changes, std::uint64_
   });
 }
 
+void path_keeper::use_provisionally(const path_steering::change& wanted) {
+  if (!steering_.may_be_provisional(wanted))
+    return;
+  provisional_[wanted.path.id] = wanted;
+  steering_.update(wanted.path.id, wanted.path, wanted.expected);
+  tell_agent(wanted.path);
+  for (const auto& edge : steering_.edges_of(wanted.path))
+    if (edge != settings_.node && settings_.transport.out)
+      runtime::request(this, settings_.transport, {edge, edge_names::path_keeper(edge)},
+                       runtime::make_message(mano_kind::provisional_path, model::encode(wanted.path)), agent_timeout)
+          .then([](runtime::wire_message&) {},
+                [this, edge](const caf::error& error) {
+                  note_error("cannot tell edge " + edge + " of a repaired path: " + runtime::describe(error));
+                });
+}
+
+void path_keeper::tell_agent(const model::service_path& path) {
+  if (const auto agent = directory_->find(edge_names::switch_agent(settings_.node)))
+    send(agent, program_flows{.paths = {path}, .installs = {}, .refusals = {}, .disowned = {}, .replaces_paths = true});
+}
+
 /// The winner is the truth, also before the watch tells it.
 void path_keeper::settle(const path_steering::change& wanted, const store::op_result& result) {
+  if (const auto used = provisional_.find(wanted.path.id);
+      used != provisional_.end() && used->second.expected == wanted.expected) {
+    // A later repair has taken the place of the one that was written.
+    if (result.ok() && result.found && used->second.path != wanted.path)
+      used->second.expected = result.found->version;
+    else
+      provisional_.erase(used);
+  }
   if (!result.ok())
     ++adopted_;
   if (!result.found)

@@ -24,6 +24,7 @@
 #include "runtime/actor/directory.hpp"
 #include "runtime/actor/message.hpp"
 #include "runtime/actor/observed.hpp"
+#include "runtime/transport/transport.hpp"
 
 #include <array>
 #include <chrono>
@@ -40,6 +41,8 @@ struct path_keeper_settings : edge_shared_state {
   /// Of the random choices.
   std::uint64_t seed = 0;
   scaling_pace scaling{};
+  /// To the keepers of other edges. Without one, they hear of repairs by the store alone.
+  runtime::transport transport;
 };
 
 class path_keeper : public runtime::observed_actor {
@@ -71,11 +74,15 @@ private:
   void look_for_missing();
   void look_for_missing_later();
   void apply(std::vector<path_steering::change> changes, std::uint64_t& counted);
+  /// For a repair that the store has not answered. The edges of the path's instances are told, or they would send its
+  /// packets back. It is written when the store is back.
+  void use_provisionally(const path_steering::change& wanted);
+  void tell_agent(const model::service_path& path);
   void settle(const path_steering::change& wanted, const store::op_result& result);
   void measure_paths();
   [[nodiscard]] double load_of(model::path_id id) const;
   void ask_for_instances();
-  [[nodiscard]] caf::result<runtime::wire_message> on_request(const runtime::wire_message& message) const;
+  [[nodiscard]] caf::result<runtime::wire_message> on_request(const runtime::wire_message& message);
   [[nodiscard]] bool may_have_flows_across(const std::string& instance) const;
 
   const path_keeper_settings settings_;
@@ -92,7 +99,11 @@ private:
   digest_reader digests_{[this](std::string what) { note_error(std::move(what)); }};
   std::set<std::string> watched_classes_;
   /// Paths whose change is on its way.
-  std::set<model::path_id> changing_;
+  std::map<model::path_id, path_steering::change> changing_;
+  /// Those of them that were so at the last sweep too.
+  std::set<model::path_id> overdue_;
+  /// In use, and not in the store yet.
+  std::map<model::path_id, path_steering::change> provisional_;
   /// How often each was to be changed since the last `changes_due`.
   std::map<model::path_id, int> changed_lately_;
   std::set<std::string> unreachable_;

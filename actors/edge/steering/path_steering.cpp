@@ -1,5 +1,7 @@
 #include "actors/edge/steering/path_steering.hpp"
 
+#include "base/hash.hpp"
+
 #include <algorithm>
 #include <utility>
 
@@ -202,6 +204,28 @@ bool path_steering::is_stateful(const std::string& vnf_class) const {
   return known == classes_.end() || known->second.stateful;
 }
 
+bool path_steering::is_per_subscriber(const std::string& vnf_class, const model::service* in) const {
+  const auto known = classes_.find(vnf_class);
+  return known != classes_.end() && (known->second.is_per_subscriber() ||
+                                     (known->second.stateful && in != nullptr && in->inbound == model::inbound::chain));
+}
+
+bool path_steering::may_be_provisional(const change& wanted) const {
+  const auto known = paths_.find(wanted.path.id);
+  const auto* service = service_of(wanted.path);
+  if (known == paths_.end() || known->second.version != wanted.expected || service == nullptr ||
+      service->affinity != model::affinity::provisional)
+    return false;
+  const auto& former = known->second.path;
+  for (std::size_t i = 0; i < former.instances.size(); ++i) {
+    const auto* vnf_class = class_at(former, i);
+    if (former.instances[i] != wanted.path.instances[i] &&
+        (vnf_class == nullptr || is_stateful(*vnf_class) || !is_lost(former.instances[i], former.id)))
+      return false;
+  }
+  return former != wanted.path;
+}
+
 bool path_steering::has_tag_to_spare(const std::string& vnf_class, const std::string& instance, double coming) const {
   const auto known = classes_.find(vnf_class);
   return known == classes_.end() || !known->second.rewrites ||
@@ -262,7 +286,7 @@ std::optional<path_steering::change> path_steering::repaired(const known_path& k
     const auto* vnf_class = is_bypassed || is_lost(name, path.id) ? class_at(path, i) : nullptr;
     if (vnf_class == nullptr || (is_bypassed && is_stateful(*vnf_class)))
       continue;
-    auto other = replacement(*vnf_class, known);
+    auto other = replacement(*vnf_class, known, name);
     if (is_bypassed) {
       // Who has the instance sees first that it is there, and is the one to put it back.
       if (other && is_here(*other))
@@ -302,8 +326,10 @@ bool path_steering::is_still_candidate(const model::class_digest::candidate& see
   return row != instances_.end() && row->second.node == seen.node && row->second.takes_flows();
 }
 
-/// The less loaded of two that are drawn, as new flows are given (actors/policy, least-loaded).
-std::optional<std::string> path_steering::replacement(const std::string& vnf_class, const known_path& known) {
+/// The less loaded of two that are drawn, as new flows are given (actors/policy, least-loaded). But a subscriber
+/// may have flows on several paths, so all paths of a lost instance of a `per_subscriber` class get the same one.
+std::optional<std::string> path_steering::replacement(const std::string& vnf_class, const known_path& known,
+                                                      const std::string& lost) {
   struct offered {
     std::string name;
     double load = 0;
@@ -343,6 +369,13 @@ std::optional<std::string> path_steering::replacement(const std::string& vnf_cla
     if (std::ranges::any_of(usable, is_better))
       std::erase_if(usable, std::not_fn(is_better));
   };
+  if (!usable.empty() && is_per_subscriber(vnf_class, service)) {
+    prefer([&](const offered& each) { return has_tag_to_spare(vnf_class, each.name, moved_[each.name]); });
+    const auto heir =
+        std::ranges::max(usable, {}, [&](const offered& each) { return hash_text(each.name, hash_text(lost)); }).name;
+    moved_[heir] += 1;
+    return heir;
+  }
   prefer([&](const offered& each) { return !shuns(service, each.name); });
   prefer([&](const offered& each) { return has_tag_to_spare(vnf_class, each.name, moved_[each.name]); });
   prefer([](const offered& each) { return each.is_near; });
@@ -359,7 +392,8 @@ std::vector<path_steering::change> path_steering::balance(const std::string& vnf
                                                           const std::function<double(model::path_id)>& load_on) {
   std::vector<change> out;
   const auto digest = candidates_.find(vnf_class);
-  if (is_stateful(vnf_class) || digest == candidates_.end() || digest->second.size() < 2)
+  if (is_stateful(vnf_class) || is_per_subscriber(vnf_class, nullptr) || digest == candidates_.end() ||
+      digest->second.size() < 2)
     return out;
   const auto& candidates = digest->second;
   const auto [loads, weight, mean, of_flow] = relative_loads{candidates};

@@ -89,6 +89,11 @@ public:
   [[nodiscard]] const path_crossings& crossings() const noexcept { return crossings_; }
   /// Whether repairs() may have something to say of it.
   [[nodiscard]] bool is_amiss(const model::service_path& path) const;
+  /// Whether edges may use it before the store has it: it only replaces lost stateless instances of a provisional
+  /// service.
+  [[nodiscard]] bool may_be_provisional(const change& wanted) const;
+  /// Those of its instances.
+  [[nodiscard]] std::set<std::string> edges_of(const model::service_path& path) const;
 
 private:
   struct known_path {
@@ -106,11 +111,12 @@ private:
   [[nodiscard]] const std::string* class_at(const model::service_path& path, std::size_t position) const;
   /// nullptr when it was removed.
   [[nodiscard]] const model::service* service_of(const model::service_path& path) const;
-  [[nodiscard]] std::set<std::string> edges_of(const model::service_path& path) const;
   /// As far as its row says, which may be newer than the digest it was in.
   [[nodiscard]] bool is_still_candidate(const model::class_digest::candidate& seen) const;
   [[nodiscard]] std::optional<change> repaired(const known_path& known);
-  [[nodiscard]] std::optional<std::string> replacement(const std::string& vnf_class, const known_path& known);
+  [[nodiscard]] std::optional<std::string> replacement(const std::string& vnf_class, const known_path& known,
+                                                       const std::string& lost);
+  [[nodiscard]] bool is_per_subscriber(const std::string& vnf_class, const model::service* in) const;
   [[nodiscard]] bool has_successor(const std::string& instance, const std::string& vnf_class) const;
   [[nodiscard]] bool is_stateful(const std::string& vnf_class) const;
   /// @param coming paths that are being led to it.

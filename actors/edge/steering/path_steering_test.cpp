@@ -61,6 +61,24 @@ struct world {
 
 } // namespace
 
+TEST_CASE("the paths of a class that is per subscriber are repaired alike, and not balanced") {
+  world w;
+  model::vnf_class optimiser;
+  optimiser.name = "opt", optimiser.stateful = false, optimiser.per_subscriber = true;
+  w.it.update("opt", std::optional{optimiser});
+  for (model::path_id id = 2; id < 40; id += 2)
+    w.path(id, {"fw-2", "opt-1"});
+  for (int digests = 0; digests < 10; ++digests) {
+    w.digest("opt", {{"opt-1", 1000}, {"opt-2", 10}, {"opt-3", 10}});
+    CHECK(w.it.balance("opt", [](model::path_id) { return 50.0; }).empty());
+  }
+  w.it.turned(world::instance("opt-1"), false);
+  std::set<std::string> chosen;
+  for (const auto& change : w.it.repairs())
+    chosen.insert(change.path.instances.at(1));
+  CHECK(chosen.size() == 1);
+}
+
 TEST_CASE("a path that was led to a stateless instance as that ended is repaired where its flows have state") {
   world w;
   w.it.update("web", std::optional{model::service{"web", 0, 0, {}, {"fw", "ids"}, {}}}); // paths keep their classes
@@ -536,6 +554,7 @@ struct world_with_tags : world {
   explicit world_with_tags(model::path_id spare) {
     model::vnf_class optimiser;
     optimiser.name = "opt", optimiser.stateful = false, optimiser.rewrites = true;
+    optimiser.per_subscriber = false;
     it.update("opt", std::optional{optimiser});
     for (model::path_id i = 1; i <= dataplane::max_path_vlan - spare; ++i) {
       path(1000 + 2 * i, {"fw-2", "opt-2"});

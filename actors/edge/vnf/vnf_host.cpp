@@ -294,7 +294,6 @@ void vnf_host::watch_instance(hosted_instance& entry) {
   settings.health = entry.health;
   settings.in_arm = entry.in.id;
   settings.out_arm = entry.out.id;
-  settings.rewrites = entry.rewrites;
   settings.lease = settings_.lease;
   const auto name = edge_names::vnf_monitor(settings_.node, entry.instance.name);
   runtime::child_spec spec;

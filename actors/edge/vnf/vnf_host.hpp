@@ -46,6 +46,8 @@ inline constexpr std::uint16_t lifecycle_reply = runtime::kind_ranges::mano + 3;
 inline constexpr std::uint16_t run_command = runtime::kind_ranges::mano + 4;
 /// To a path keeper, and back.
 inline constexpr std::uint16_t instances_in_use = runtime::kind_ranges::mano + 5;
+/// From one path keeper to another: a repair that the store does not have yet.
+inline constexpr std::uint16_t provisional_path = runtime::kind_ranges::mano + 6;
 } // namespace mano_kind
 
 /// So long a MANO waits for an answer. What takes longer goes on, and it asks again.

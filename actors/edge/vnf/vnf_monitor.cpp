@@ -125,9 +125,7 @@ void vnf_monitor::measure() {
 /// Never 0 while flows from before a restart may be its: an instance without flows may be ended.
 std::uint64_t vnf_monitor::flows() const noexcept {
   const std::uint64_t least = counters_.flows_waiting_on_paths.value() > 0 ? 1 : 0;
-  const auto counted = counters_.ports[settings_.out_arm].flows_now.value();
-  // Of a function that rewrites the switch has each as it goes in, and as it comes out.
-  return std::max(least, settings_.rewrites ? (counted + 1) / 2 : counted);
+  return std::max(least, counters_.ports[settings_.out_arm].flows_now.value());
 }
 
 std::uint64_t vnf_monitor::carried_packets() const noexcept {

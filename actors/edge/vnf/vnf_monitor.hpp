@@ -30,8 +30,6 @@ struct vnf_monitor_settings {
   model::vnf_instance instance;
   model::health_check health;
   dataplane::port_id in_arm = dataplane::no_port, out_arm = dataplane::no_port;
-  /// As of model::vnf_class.
-  bool rewrites = false;
   store::lease_id lease = 0;
   /// Between two measurements of the load.
   std::chrono::milliseconds period{1000};

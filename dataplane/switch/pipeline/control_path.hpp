@@ -22,7 +22,7 @@ public:
   /// True when the packet was for the daemons of the attachment, and is passed to them or dropped.
   [[nodiscard]] bool to_daemons(const port_config& attachment, arrival& in, origin from) noexcept;
   /// For a packet that came by a control port. @return nullptr when it is dealt with; else it is for a destination
-  /// beyond the link, and goes on as if a host had sent it by the attachment that is returned.
+  /// beyond the link, and goes on from the attachment that is returned, past all services.
   [[nodiscard]] const port_config* from_daemons(const port_config& control, arrival& in) noexcept;
 
 private:

@@ -166,7 +166,10 @@ void edge_switch::execute(command& order) noexcept {
     void operator()(set_path& it) const noexcept { self.execute(it); }
     void operator()(remove_path& it) const noexcept { self.execute(it); }
     void operator()(set_classifier& it) const noexcept { self.tables_.set(it); }
-    void operator()(set_mappings& it) const noexcept { self.tables_.set(it); }
+    void operator()(set_mappings& it) const noexcept {
+      self.tables_.set(it);
+      self.egress_.follow_mappings();
+    }
     void operator()(set_known_rlocs& it) const noexcept { self.tables_.set(it); }
     void operator()(set_secrets& it) const noexcept { self.tables_.set(it); }
     void operator()(set_detours& it) const noexcept { self.tunnels_.set_detours(it.ways); }

@@ -79,7 +79,7 @@ private:
   forwarding_tables tables_;
   tunnel_table tunnels_;
   flow_cache flows_;
-  punt_path punts_{context_, tables_.paths(), flows_};
+  punt_path punts_{context_, tables_, flows_};
   link_layer link_{context_, tables_.ports()};
   advertiser advertiser_{context_, tables_.ports()};
   control_path control_{context_, tables_.ports(), link_, advertiser_};

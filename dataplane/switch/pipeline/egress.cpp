@@ -34,7 +34,10 @@ void egress::forward(arrival& in, const forwarding_query& query) noexcept {
     else if (action.reason == drop_reason::no_route && in.where.is_port() && tables_.ports().has(in.where.port()))
       return drop_with_error(in, action.reason, icmp_error::no_route, 0, *tables_.ports().find(in.where.port()), query);
     return context_.drop(in.frame, action.reason);
-  case forwarding_action::kind::deliver: return deliver(in, *tables_.ports().find(action.port), action.vlan, query);
+  case forwarding_action::kind::deliver:
+    if (const auto detour = splits_.detour(in, query)) [[unlikely]]
+      return encapsulate_to(in, *detour->rloc, detour->header, query);
+    return deliver(in, *tables_.ports().find(action.port), action.vlan, query);
   case forwarding_action::kind::tunnel:
     action.header.nsh_ttl = in.nsh_ttl;
     if (!wait_for_agreement(in, *action.rloc))

@@ -8,6 +8,7 @@
 #include "dataplane/switch/pipeline/link_layer.hpp"
 #include "dataplane/switch/pipeline/punt_path.hpp"
 #include "dataplane/switch/pipeline/resolve.hpp"
+#include "dataplane/switch/pipeline/split_links.hpp"
 #include "dataplane/switch/tables/fragment_history.hpp"
 #include "dataplane/switch/tables/tunnel_table.hpp"
 #include "dataplane/wire/icmp_error.hpp"
@@ -25,6 +26,12 @@ public:
   void forward_by_eid(arrival& in, const eid_route* route) noexcept {
     forward(in, {.where = in.where, .route = route, .counts_as_matched = in.counts_as_matched});
   }
+
+  /// Whether forward() would pass it on to another master of its link, which counts it.
+  [[nodiscard]] bool leaves_to_twin(const arrival& in, const forwarding_query& query) noexcept {
+    return splits_.detour(in, query).has_value();
+  }
+  void follow_mappings() noexcept { splits_.follow_mappings(); }
 
   /// Drops the packet, and tells its source why if that may be told and was not told too often.
   /// @param mtu of packet_too_big: bytes that fit. @param at the port that is in the way.
@@ -60,6 +67,7 @@ private:
   link_layer& link_;
   punt_path& punts_;
   control_path& control_;
+  split_links splits_{tables_, link_};
   fragment_history fragment_history_;
   /// One packet each.
   hold_buffer<arrival, std::monostate> disputed_;

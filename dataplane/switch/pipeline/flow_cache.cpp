@@ -97,6 +97,7 @@ void flow_cache::follow_connection(std::uint32_t index, std::uint8_t tcp_flags, 
   else if (may_begin_connection(ip_protocol::tcp, tcp_flags) && !used.is_established())
     used.tcp_state = assumed; // the tuple may be used again (RFC 9293 section 3.6.1)
   used.tcp_state |= one_way;
+  flows_.review_load(index);
   if (used.is_closed() == was_closed)
     return;
   if (was_closed) {
@@ -159,6 +160,7 @@ std::uint32_t flow_cache::install(const install_flow& order, std::uint32_t path_
     identity.role = tuple_role::translated;
   else if (!is_there && identity.role == tuple_role::translated)
     identity.role = tuple_role::retranslated;
+  flows_.review_load(index);
   if (order.is_resumed)
     flow.tcp_state |= assumed_tcp_state(planned.routes[1]);
   if (order.cookie != 0 || flow.what == flow::kind::by_eid)
@@ -474,8 +476,14 @@ bool flow_cache::has_passed(const arrival& in, const rule_outcome& rule) const n
           (!may_begin_connection(in.parsed.tuple.protocol, in.parsed.tcp_flags) && was_exempted(in, rule)));
 }
 
-std::uint32_t flow_cache::make_flow(flow::kind what, std::uint32_t tenant, const five_tuple& forward) noexcept {
-  const auto from = flows_.origin_of(no_port, tenant, forward.source);
+bool flow_cache::is_reply_on_path(const arrival& in) const noexcept {
+  const auto index = connection_of(in);
+  return index != none && flows_[index].what == flow::kind::on_path &&
+         flows_.about(index).forward != context_.flow_of(in.parsed);
+}
+
+std::uint32_t flow_cache::make_flow(flow::kind what, std::uint32_t tenant, const five_tuple& forward,
+                                    flow_origin from) noexcept {
   evict_for(1, 1, from);
   return flows_.create(what, tenant, forward, from, context_.now_ns);
 }

@@ -85,8 +85,15 @@ public:
   /// replies have to pass as well.
   [[nodiscard]] bool has_passed(const arrival& in, const rule_outcome& rule) const noexcept;
 
+  /// Whether its connection is on a path here, and it goes to the initiator.
+  [[nodiscard]] bool is_reply_on_path(const arrival& in) const noexcept;
+
   /// A flow without entries; `none` when there is no room.
-  [[nodiscard]] std::uint32_t make_flow(flow::kind what, std::uint32_t tenant, const five_tuple& forward) noexcept;
+  [[nodiscard]] std::uint32_t make_flow(flow::kind what, std::uint32_t tenant, const five_tuple& forward,
+                                        flow_origin from) noexcept;
+  [[nodiscard]] std::uint32_t make_flow(flow::kind what, std::uint32_t tenant, const five_tuple& forward) noexcept {
+    return make_flow(what, tenant, forward, flows_.origin_of(no_port, tenant, forward.source));
+  }
   /// Has packets of `key` dropped without a question for `refusal_linger`. Without room they are asked about again.
   void refuse_flow(const flow_key& key, drop_reason reason) noexcept;
   /// Ends the flow, and tells the agent if it owns it. While there is no room to tell, the flow stays without entries

@@ -21,7 +21,9 @@ flow_usage usage_of(flow_table& flows, std::uint32_t index) noexcept {
           .forward = identity.forward,
           .counts = flows.tally(index).all,
           .first_ns = identity.created_ns,
-          .last_ns = flows[index].last_used_ns};
+          .last_ns = flows[index].last_used_ns,
+          .began_ns = identity.created_ns,
+          .ports = ports_in(flows[index].ends)};
 }
 
 /// False when there is no room.

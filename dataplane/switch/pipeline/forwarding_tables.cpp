@@ -1,5 +1,6 @@
 #include "dataplane/switch/pipeline/forwarding_tables.hpp"
 
+#include "dataplane/classify/member_table.hpp"
 #include "dataplane/switch/tables/flow_program.hpp"
 
 #include <algorithm>
@@ -143,6 +144,23 @@ const eid_route* forwarding_tables::attached_source(const arrival& in) const noe
   const auto* route = eids_->lookup(in.where.tenant(), in.parsed.tuple.source);
   const bool is_good = in.where.is_site() ? route != nullptr && route->is_site() : may_enter(route, in.where.port());
   return is_good ? route : nullptr;
+}
+
+bool forwarding_tables::may_be_stray_reply(const arrival& in) const noexcept {
+  const auto& source = in.parsed.tuple.source;
+  const auto* route = eids_->lookup(in.where.tenant(), source);
+  if (!in.where.is_port() || route == nullptr || !route->is_behind_router)
+    return false;
+  const auto* internet = eids_->lookup(in.where.tenant(), ip_address{.family = source.family});
+  return is_border(in.where.port()) || (internet != nullptr && internet->entry_port() == in.where.port());
+}
+
+std::uint8_t forwarding_tables::subscriber_length(const arrival& in) const noexcept {
+  if (const auto* own = own_rules_of(in.where.tenant()))
+    for (const auto& set : own->subscribers)
+      if (const auto length = set->subscriber_length(in.parsed.tuple.source); length != 0)
+        return length;
+  return 0;
 }
 
 std::optional<rule_outcome> forwarding_tables::classify(const arrival& in, classifier_answer answer) const noexcept {

@@ -74,6 +74,10 @@ public:
   /// The route of the packet's source if it came from where that is; of sites, if that is a site. Else nullptr.
   [[nodiscard]] const eid_route* attached_source(const arrival& in) const noexcept;
   [[nodiscard]] bool is_source_attached(const arrival& in) const noexcept { return attached_source(in) != nullptr; }
+  /// Whether it came from the Internet, with a source that may be another network's although it is routed elsewhere.
+  [[nodiscard]] bool may_be_stray_reply(const arrival& in) const noexcept;
+  /// Of the packet's source, the length of the prefix that is one subscriber's by a set's label; 0 if there is none.
+  [[nodiscard]] std::uint8_t subscriber_length(const arrival& in) const noexcept;
   /// Where a packet is that came in by `port` with a tag. What a function gives back with the tag of a path is on that
   /// path, one step further, whatever its addresses are by now.
   [[nodiscard]] place place_at(const port_config& port, std::uint16_t vlan) const noexcept;

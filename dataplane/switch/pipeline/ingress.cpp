@@ -92,10 +92,14 @@ bool ingress::admit(const packet& frame, arrival& in) noexcept {
     return false;
   }
   if (port->kind == port_kind::control) [[unlikely]] {
-    port = control_.from_daemons(*port, in);
-    if (port == nullptr)
-      return false;
-  } else if (!is_for_station(*port, frame)) {
+    if (const auto* attachment = control_.from_daemons(*port, in)) {
+      in.where = place::port(attachment->tenant, attachment->id);
+      in.counts_as_matched = true;
+      egress_.forward_by_eid(in, tables_.route_of(in));
+    }
+    return false;
+  }
+  if (!is_for_station(*port, frame)) {
     local_.greet_visitor(*port, in);
     context_.drop(in.frame, drop_reason::not_for_us);
     return false;

@@ -28,8 +28,8 @@ void link_layer::send(const port_config& port, const ip_address& hop, const pack
   }
 }
 
-const mac_address* link_layer::keep_known(port_id port, const ip_address& hop) noexcept {
-  const auto [index, ask] = neighbours_.use(port, hop, context_.now_ns, false);
+const mac_address* link_layer::ask_for(port_id port, const ip_address& hop, bool create) noexcept {
+  const auto [index, ask] = neighbours_.use(port, hop, context_.now_ns, create);
   if (ask)
     solicit(neighbours_[index]);
   return index != none && neighbours_[index].resolved ? &neighbours_[index].mac : nullptr;

@@ -24,7 +24,14 @@ public:
     return neighbours_.find_ready(port, hop, context_.now_ns);
   }
   /// The MAC address of a known neighbour that an offload sends to; else nullptr. Asks it again as send() would.
-  [[nodiscard]] const mac_address* keep_known(port_id port, const ip_address& hop) noexcept;
+  [[nodiscard]] const mac_address* keep_known(port_id port, const ip_address& hop) noexcept {
+    return ask_for(port, hop, false);
+  }
+  /// Whether its MAC address is known. Asks for it as send() would.
+  [[nodiscard]] bool has_answered(port_id port, const ip_address& hop) noexcept {
+    return ask_for(port, hop, neighbours_.may_ask()) != nullptr;
+  }
+  void doubt(port_id port) noexcept { neighbours_.doubt(port, context_.now_ns); }
   /// Sends what has waited for the neighbour. @param create an unknown one is entered.
   void learn(const port_config& port, const ip_address& address, const mac_address& mac, bool create) noexcept;
 
@@ -43,6 +50,7 @@ public:
   [[nodiscard]] std::size_t held() const noexcept { return neighbours_.held(); }
 
 private:
+  [[nodiscard]] const mac_address* ask_for(port_id port, const ip_address& hop, bool create) noexcept;
   void solicit(const neighbour& wanted) noexcept;
   void drop_unresolved(std::uint32_t neighbour) noexcept;
 

@@ -26,32 +26,52 @@ struct missed_packet {
   [[nodiscard]] miss_verdict from_host(classifier_answer answer) const noexcept {
     const auto* source = tables.attached_source(in);
     if (source == nullptr)
+      return tables.may_be_stray_reply(in) ? stray_reply(answer) : drop(drop_reason::spoofed_source);
+    if (source->is_edge_address)
       return drop(drop_reason::spoofed_source);
+    const auto* route = tables.route_of(in);
+    if (route != nullptr && route->is_edge_address)
+      return {.what = kind::pass_alone, .counts_as_matched = true};
     if (source->is_shared && is_on_a_path())
       return {.what = kind::admit};
     if (in.parsed.is_icmp_error && source->is_shared && flows.connection_of(in) == none && !tables.awaits_rules())
       return error_by_another_edge();
     if (in.parsed.is_icmp_error)
-      return is_error_of_no_service() ? miss_verdict{.what = kind::pass_error} : drop(drop_reason::error_unknown_flow);
+      return is_error_of_no_service() ? miss_verdict{.what = kind::pass_alone} : drop(drop_reason::error_unknown_flow);
     if (tables.awaits_rules())
       return drop(drop_reason::no_rules_yet);
-    if (const auto* route = tables.route_of(in); route != nullptr && route->is_unknown())
+    if (route != nullptr && route->is_unknown())
       return punt(packet_in_reason::eid_miss);
     const auto matched = tables.classify(in, answer);
-    auto out = matched ? by_rule(*matched) : miss_verdict{.what = kind::pass};
+    auto out = matched ? by_rule(*matched, *source) : miss_verdict{.what = kind::pass};
     out.is_classified = true;
     out.matched = matched;
     return out;
+  }
+
+  /// It comes in only as the reply of a service's flow.
+  [[nodiscard]] miss_verdict stray_reply(classifier_answer answer) const noexcept {
+    if (is_on_a_path())
+      return flows.is_reply_on_path(in) ? miss_verdict{.what = kind::admit} : drop(drop_reason::spoofed_source);
+    const auto matched = tables.classify(in, answer);
+    const auto action = matched ? static_cast<rule_action>(matched->action) : rule_action::pass;
+    return action == rule_action::reply || action == rule_action::possible_reply ? punt(packet_in_reason::stray_reply)
+                                                                                 : drop(drop_reason::spoofed_source);
+  }
+
+  [[nodiscard]] bool is_edge_address(const ip_address& address) const noexcept {
+    const auto* route = tables.eids().lookup(in.where.tenant(), address);
+    return route != nullptr && route->is_edge_address;
   }
 
   /// About a flow that may have left by another edge. It is looked up as a reply would be, and begins no flow.
   [[nodiscard]] miss_verdict error_by_another_edge() const noexcept {
     const auto matched = tables.classify(in);
     if (!matched)
-      return {.what = kind::pass_error};
+      return {.what = kind::pass_alone};
     auto out = drop(drop_reason::error_unknown_flow);
     if (const auto action = static_cast<rule_action>(matched->action); action == rule_action::pass)
-      out = {.what = kind::pass_error};
+      out = {.what = kind::pass_alone};
     else if (action == rule_action::reply)
       out = punt(packet_in_reason::reply_rule);
     else if (action == rule_action::possible_reply)
@@ -67,7 +87,7 @@ struct missed_packet {
     return goes_on ? miss_verdict{.what = kind::pass} : drop(drop_reason::no_rules_yet);
   }
 
-  [[nodiscard]] miss_verdict by_rule(const rule_outcome& rule) const noexcept {
+  [[nodiscard]] miss_verdict by_rule(const rule_outcome& rule, const eid_route& source) const noexcept {
     const auto unless = [](bool passes, packet_in_reason question) {
       return passes ? miss_verdict{.what = kind::pass_with_entry} : punt(question);
     };
@@ -78,7 +98,9 @@ struct missed_packet {
     case rule_action::pass: return {.what = kind::pass};
     case rule_action::reply: return unless(flows.has_passed(in, rule), packet_in_reason::reply_rule);
     case rule_action::possible_reply:
-      return unless((protocol == ip_protocol::tcp && may_begin) || flows.has_passed(in, rule),
+      // Should the other end begin a flow of a service, its path ends at the source's only edge, which so hears of it.
+      return unless((protocol == ip_protocol::tcp && may_begin) || flows.has_passed(in, rule) ||
+                        (!source.is_shared && flows.was_exempted(in, rule)),
                     packet_in_reason::possible_reply);
     case rule_action::unread: return without_set();
     case rule_action::decide: break;
@@ -103,7 +125,9 @@ struct missed_packet {
   /// have lost both the flow's entries and the store.
   [[nodiscard]] miss_verdict from_other_edge() const noexcept {
     if (in.parsed.is_icmp_error) // an edge sends its own errors this way, also those about a service's flow
-      return {.what = kind::pass_error, .counts_as_matched = is_on_a_path()};
+      return {.what = kind::pass_alone, .counts_as_matched = is_on_a_path()};
+    if (is_edge_address(in.parsed.tuple.source) || is_edge_address(in.parsed.tuple.destination))
+      return {.what = kind::pass_alone, .counts_as_matched = true};
     if (tables.awaits_rules())
       return drop(drop_reason::no_rules_yet);
     const auto matched = tables.classify(in);

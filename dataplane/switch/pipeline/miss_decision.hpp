@@ -21,8 +21,8 @@ struct miss_verdict {
     pass,
     /// The same, although a rule matches: only an entry spares its next packets the question.
     pass_with_entry,
-    /// An ICMP error: it goes to its destination, and begins no flow.
-    pass_error
+    /// An ICMP error, or a packet from or to an edge's own address: it goes to its destination, and begins no flow.
+    pass_alone
   };
 
   kind what = kind::drop;

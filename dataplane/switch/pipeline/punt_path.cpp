@@ -1,17 +1,37 @@
 #include "dataplane/switch/pipeline/punt_path.hpp"
 
+#include "base/hash.hpp"
 #include "base/prefetch.hpp"
 
 #include <algorithm>
 
 namespace glocal::dataplane {
+namespace {
 
-punt_path::punt_path(switch_context& context, path_table& paths, flow_cache& flows)
-    : context_{context}, paths_{paths}, cache_{flows}, flows_{flows.table()}, holds_{
-                                                                                  {.holds = context.config.holds,
-                                                                                   .items = context.config.held_packets,
-                                                                                   .timeout_ns = to_ns(
-                                                                                       context.config.hold_timeout)}} {}
+/// Who has the packet's source among other addresses: the one whose label a set gives a prefix; in IPv6 also the router
+/// that a prefix was delegated to, and a station on the link, where all share one /64.
+std::optional<std::uint64_t> subscriber_of(const forwarding_tables& tables, const arrival& in) noexcept {
+  const auto& source = in.parsed.tuple.source;
+  const auto name_of = [](const auto& octets) { return hash_bytes(octets.data(), octets.size(), 0); };
+  if (const auto length = tables.subscriber_length(in); length != 0)
+    return name_of(ip_prefix::make(source, length).address.octets);
+  const auto* port = source.is_v4() || !in.where.is_port() ? nullptr : tables.ports().find(in.where.port());
+  if (port == nullptr)
+    return std::nullopt;
+  if (is_on_link(*port, source))
+    return name_of(source_mac(in.frame.data).octets);
+  const auto* delegated =
+      port->next_hops != nullptr && !port->duties.dhcp_servers.empty() ? port->next_hops->lookup(0, source) : nullptr;
+  return delegated != nullptr ? std::optional{name_of(delegated->prefix.address.octets)} : std::nullopt;
+}
+
+} // namespace
+
+punt_path::punt_path(switch_context& context, forwarding_tables& tables, flow_cache& flows)
+    : context_{context}, tables_{tables}, paths_{tables.paths()}, cache_{flows}, flows_{flows.table()},
+      holds_{{.holds = context.config.holds,
+              .items = context.config.held_packets,
+              .timeout_ns = to_ns(context.config.hold_timeout)}} {}
 
 bool punt_path::may_begin_flow(bool of_modest) noexcept {
   if (new_flows_left_ <= (of_modest ? 0 : context_.config.new_flows_when_behind / 4))
@@ -26,7 +46,17 @@ bool punt_path::is_modest(flow_origin from) noexcept {
   // Both take it, and one is enough: the other may be a scanner's as well.
   const bool first = sources_[from.source[0]].take(rate, context_.now_ns),
              second = sources_[from.source[1]].take(rate, context_.now_ns);
-  return context_.config.packet_ins_of_modest != 0 && (first || second);
+  if (context_.config.packet_ins_of_modest == 0 || (!first && !second))
+    return false;
+  if (!from.has_subscriber())
+    return true;
+  // Only what its addresses may send counts for a subscriber, so one of them can't use up the others' rate.
+  constexpr std::uint64_t addresses = 4;
+  const auto of_all =
+      token_rate::of(addresses * context_.config.packet_ins_of_modest, to_ns(context_.config.modest_burst));
+  const bool third = sources_[from.subscriber[0]].take(of_all, context_.now_ns),
+             fourth = sources_[from.subscriber[1]].take(of_all, context_.now_ns);
+  return third || fourth;
 }
 
 /// Policing: before anything is taken for the flow, so that what is refused costs nobody anything. What modest sources
@@ -48,7 +78,7 @@ drop_verdict punt_path::refused_question(port_id from, std::uint32_t tenant, boo
 void punt_path::ask_agent(arrival& in, packet_in_reason reason, std::uint64_t rule_cookie) noexcept {
   // What comes from sites or other edges is policed by the port on the underlay.
   const auto from = in.where.is_plain_overlay() ? in.frame.in_port : in.where.port();
-  const auto origin = flows_.origin_of(from, in.where.tenant(), in.parsed.tuple.source);
+  const auto origin = flows_.origin_of(from, in.where.tenant(), in.parsed.tuple.source, subscriber_of(tables_, in));
   const bool of_modest = is_modest(origin);
   if (!may_begin_flow(of_modest))
     return context_.drop(in.frame, drop_reason::overload);
@@ -56,7 +86,7 @@ void punt_path::ask_agent(arrival& in, packet_in_reason reason, std::uint64_t ru
     return context_.drop(in.frame, drop_reason::table_share_full);
   if (const auto refused = refused_question(from, in.where.tenant(), of_modest))
     return context_.drop(in.frame, *refused);
-  const auto flow = cache_.make_flow(flow::kind::pending, in.where.tenant(), context_.flow_of(in.parsed));
+  const auto flow = cache_.make_flow(flow::kind::pending, in.where.tenant(), context_.flow_of(in.parsed), origin);
   if (flow == none)
     return context_.drop(in.frame, drop_reason::table_full);
   flows_.keep(flow, from);

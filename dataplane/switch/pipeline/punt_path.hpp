@@ -25,7 +25,7 @@ class punt_path {
 public:
   using flow_holds = hold_buffer<arrival, hold_subject>;
 
-  punt_path(switch_context& context, path_table& paths, flow_cache& flows);
+  punt_path(switch_context& context, forwarding_tables& tables, flow_cache& flows);
 
   void add_port(const port_config& port) noexcept { tenants_.add_port(port.id, port.tenant); }
   void remove_port(port_id port) noexcept { tenants_.remove_port(port); }
@@ -76,6 +76,7 @@ private:
   [[nodiscard]] drop_verdict refused_question(port_id from, std::uint32_t tenant, bool of_modest = false) noexcept;
 
   switch_context& context_;
+  const forwarding_tables& tables_;
   path_table& paths_;
   flow_cache& cache_;
   flow_table& flows_;

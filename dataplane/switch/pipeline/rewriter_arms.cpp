@@ -27,7 +27,11 @@ rewriter_arms::tagged_exit rewriter_arms::exit_of(const port_config& arm, const 
     return {&arm, tag};
   if (!is_addressed_to(frame, arm.mac) || tuple == nullptr)
     return {};
-  const auto [hop, way] = crossing_of_untagged(arm, *tuple, is_icmp_error);
+  return exit_by(crossing_of_untagged(arm, *tuple, is_icmp_error));
+}
+
+rewriter_arms::tagged_exit rewriter_arms::exit_by(crossing found) const noexcept {
+  const auto [hop, way] = found;
   if (hop == nullptr)
     return {};
   return {tables_.ports().find(way == direction::forward ? hop->out_arm : hop->in_arm), hop->vlan};
@@ -37,8 +41,10 @@ const port_config& rewriter_arms::recognise(const port_config& arm, arrival& in)
   auto& parsed = in.parsed;
   if (!parsed.is_ip() || parsed.vlan != 0)
     return arm;
-  const auto [by, tag] =
-      exit_of(arm, in.frame.data, parsed.is_fragment ? nullptr : &parsed.tuple, parsed.is_icmp_error);
+  auto exit = exit_of(arm, in.frame.data, parsed.is_fragment ? nullptr : &parsed.tuple, parsed.is_icmp_error);
+  if (exit.arm == nullptr && !parsed.is_fragment && is_addressed_to(in.frame.data, arm.mac))
+    exit = exit_by(crossing_among_tenants(arm, parsed.tuple));
+  const auto [by, tag] = exit;
   if (by == nullptr)
     return arm;
   set_ethernet_addresses(in.frame.data, by->mac, source_mac(in.frame.data));
@@ -52,15 +58,38 @@ rewriter_arms::crossing rewriter_arms::crossing_of_untagged(const port_config& a
   const auto tenant = tables_.sole_tenant_at(arm.id);
   if (!tenant)
     return {};
-  const auto& table = flows_.table();
-  if (const auto known = table.find_connection(*tenant, tuple);
-      known != none && table[known].what == flow::kind::on_path && flows_.has_its_path(known))
-    if (const auto* hop = tagged_hop_at(table[known].path_slot, arm.id))
-      return {hop, table.about(known).forward == tuple ? direction::forward : direction::reverse};
+  if (const auto known = crossing_of_connection(arm, *tenant, tuple); known.hop != nullptr)
+    return known;
   if (is_icmp_error || tuple.protocol != ip_protocol::tcp)
     return {};
   const auto path = recent_.find(arm.id, tuple);
   return {tagged_hop_at(path != 0 ? tables_.paths().find(path) : none, arm.id)};
+}
+
+rewriter_arms::crossing rewriter_arms::crossing_of_connection(const port_config& arm, std::uint32_t tenant,
+                                                              const five_tuple& tuple) const noexcept {
+  const auto& table = flows_.table();
+  const auto known = table.find_connection(tenant, tuple);
+  if (known == none || table[known].what != flow::kind::on_path || !flows_.has_its_path(known))
+    return {};
+  return {tagged_hop_at(table[known].path_slot, arm.id),
+          table.about(known).forward == tuple ? direction::forward : direction::reverse};
+}
+
+/// Only for the slow path: an offloaded entry would not notice that a second tenant has begun the same connection.
+rewriter_arms::crossing rewriter_arms::crossing_among_tenants(const port_config& arm,
+                                                              const five_tuple& tuple) const noexcept {
+  crossing out;
+  for (std::uint16_t tag = 1; tag <= max_path_vlan; ++tag) {
+    const auto where = tables_.place_at(arm, tag);
+    const auto found = where.is_path() ? crossing_of_connection(arm, where.tenant(), tuple) : crossing{};
+    if (found.hop == nullptr)
+      continue;
+    if (out.hop != nullptr && out.hop != found.hop)
+      return {};
+    out = found;
+  }
+  return out;
 }
 
 const path_hop* rewriter_arms::tagged_hop_at(std::uint32_t slot, port_id arm) const noexcept {
@@ -75,8 +104,10 @@ const path_hop* rewriter_arms::tagged_hop_at(std::uint32_t slot, port_id arm) co
 void rewriter_arms::note(port_id came_by, std::uint32_t flow, const forwarding_query& query, const five_tuple& tuple,
                          std::uint8_t tcp_flags) noexcept {
   auto& identity = flows_.table().about(flow);
-  if (came_by != no_port && identity.role != tuple_role::original)
+  if (came_by != no_port && identity.role != tuple_role::original) {
     tell_of_translation(came_by, identity, tcp_flags);
+    flows_.table().review_load(flow);
+  }
   const auto* hop = query.hop();
   if (hop == nullptr || hop->vlan == 0)
     return;

@@ -61,6 +61,11 @@ private:
   [[nodiscard]] crossing crossing_of_untagged(const port_config& arm, const five_tuple& tuple,
                                               bool is_icmp_error) const noexcept;
   /// Of the path in this slot, or `none`.
+  [[nodiscard]] crossing crossing_of_connection(const port_config& arm, std::uint32_t tenant,
+                                                const five_tuple& tuple) const noexcept;
+  /// Nothing unless exactly one tenant has that connection through the arm.
+  [[nodiscard]] crossing crossing_among_tenants(const port_config& arm, const five_tuple& tuple) const noexcept;
+  [[nodiscard]] tagged_exit exit_by(crossing found) const noexcept;
   [[nodiscard]] const path_hop* tagged_hop_at(std::uint32_t slot, port_id arm) const noexcept;
   void tell_of_translation(port_id arm, flow_identity& identity, std::uint8_t tcp_flags) noexcept;
 

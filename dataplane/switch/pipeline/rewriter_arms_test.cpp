@@ -81,6 +81,15 @@ TEST_CASE("the agent hears of a tuple that a function has made, of its reuse and
   CHECK(it.translations().size() == 1);
 }
 
+TEST_CASE("a connection that a function translates is one flow of its load, for as long as it is open") {
+  rewriting_edge it;
+  it.give_back(out_arm, from_public());
+  const auto& load = it.channel.statistics().ports[out_arm].flows_now;
+  CHECK(load.value() == 1);
+  it.advance(61s);
+  CHECK(load.value() == 0);
+}
+
 TEST_CASE("what a proxy sends without a tag goes the way of its connection, by whichever arm") {
   rewriting_edge it;
   const auto by = GENERATE(in_arm, out_arm);
@@ -97,8 +106,9 @@ TEST_CASE("what a proxy sends without a tag goes the way of its connection, by w
   }
   SECTION("nor where it may be another tenant's") {
     it.order(set_path{{path + 2, {{true, in_arm, out_arm, {}, rewriter_tag + 1}}, 9}});
+    it.receive(by, reply().build()); // only one tenant has that connection
+    CHECK(it.sent_flows() == flows{"0 80>51514"});
     it.receive(by, request(40001).build());
-    it.receive(by, reply().build());
   }
   CHECK(it.sent().empty());
 }

@@ -95,7 +95,7 @@ struct simulated_packet {
     }
     case pass:
     case pass_with_entry:
-    case pass_error: break;
+    case pass_alone: break;
     }
     return forward(nullptr, {});
   }

@@ -9,8 +9,9 @@ namespace {
 drop_reason left_without_entry(packet_in_reason asked) noexcept {
   switch (asked) {
   case packet_in_reason::reply_rule:
-  case packet_in_reason::possible_reply: return drop_reason::reply_unknown_flow;
-  case packet_in_reason::vnf_miss: return drop_reason::vnf_unknown_flow;
+  case packet_in_reason::possible_reply:
+  case packet_in_reason::stray_reply:
+  case packet_in_reason::vnf_miss: return reason_without_row(asked);
   case packet_in_reason::rewritten:
   case packet_in_reason::path_miss: return drop_reason::unknown_path;
   case packet_in_reason::eid_miss: return drop_reason::no_route;
@@ -42,10 +43,10 @@ bool slow_path::follow_entry(arrival& in, flow_table::entry entry) noexcept {
   else {
     in.is_reply = step.way == direction::reverse;
     cache_.touch(entry.flow, in.parsed.ip_total_length, in.parsed.tcp_flags, step.way);
-    if (path != nullptr)
-      cache_.count_on_path(entry, in.where, in.parsed.ip_total_length);
     const forwarding_query query{in.where, path != nullptr ? &path->program : nullptr, step,
                                  flow.routes[static_cast<std::size_t>(step.way)]};
+    if (path != nullptr && !egress_.leaves_to_twin(in, query))
+      cache_.count_on_path(entry, in.where, in.parsed.ip_total_length);
     rewriters_.note(in, entry.flow, query);
     egress_.forward(in, query);
     offloader_.learn_if_syn(in);
@@ -87,14 +88,14 @@ void slow_path::miss(arrival& in, classifier_answer answer) noexcept {
   // It needs no entry, so it loses nothing where there is no time for one.
   case pass: return this->pass(in, context_.config.entries_by_eid && punts_.may_begin_flow(), verdict.matched);
   case pass_with_entry: return this->pass(in, true, verdict.matched);
-  case pass_error: in.counts_as_matched = verdict.counts_as_matched; return this->pass(in, false, std::nullopt);
+  case pass_alone: in.counts_as_matched = verdict.counts_as_matched; return this->pass(in, false, std::nullopt);
   }
 }
 
-/// False when its source is not shared, or its connection is on no path here.
+/// False when it may not come in here, or its connection is on no path here.
 bool slow_path::admit(arrival& in, bool is_just_decided) noexcept {
   const auto* source = tables_.attached_source(in);
-  if (source == nullptr || !source->is_shared)
+  if (source != nullptr ? !source->is_shared : !(tables_.may_be_stray_reply(in) && cache_.is_reply_on_path(in)))
     return false;
   const bool is_forwarded = follow_entry(in, cache_.admit(in, is_just_decided));
   release_displaced();
@@ -133,7 +134,7 @@ void slow_path::join_path(arrival& in) noexcept {
     const forwarding_query query{in.where, &found.program, *step, tables_.route_of(in)};
     const auto* initiator =
         in.is_reply ? query.route : tables_.eids().lookup(in.where.tenant(), in.parsed.tuple.source);
-    if (is_metered(found.program, in.where, *step, initiator))
+    if (is_metered(found.program, in.where, *step, initiator) && !egress_.leaves_to_twin(in, query))
       flows_.tally(*flow).add(step->way, 1, in.parsed.ip_total_length);
     rewriters_.note(in, *flow, query);
     egress_.forward(in, query);

@@ -147,6 +147,15 @@ inline constexpr int end_bits = 10;
   return (stay_of(routes) << end_bits | end_of(routes[0])) << end_bits | end_of(routes[1]);
 }
 
+/// By which its initiator and its responder send to this edge, or `no_port`. @param ends ends_of() a flow's routes.
+[[nodiscard]] constexpr std::array<port_id, 2> ports_in(std::uint32_t ends) noexcept {
+  const auto port_of = [](std::uint32_t end) {
+    end %= 2U * max_ports;
+    return end < max_ports ? static_cast<port_id>(end) : no_port;
+  };
+  return {port_of(ends), port_of(ends >> end_bits)};
+}
+
 /// @param ends ends_of() a flow's routes.
 [[nodiscard]] constexpr bool is_begun_by_site(std::uint32_t ends) noexcept {
   return ends % (1u << end_bits) == max_ports + static_cast<std::uint32_t>(far_end::site);
@@ -156,8 +165,10 @@ inline constexpr int end_bits = 10;
 struct flow_origin {
   /// `max_ports`: no port's.
   port_id port = max_ports;
-  /// The two counters of its source.
-  std::array<std::uint16_t, 2> source{};
+  /// The two counters of its source address, and those of its subscriber if that has more addresses; else 0.
+  std::array<std::uint16_t, 2> source{}, subscriber{};
+
+  [[nodiscard]] bool has_subscriber() const noexcept { return subscriber[1] != 0; }
 };
 
 /// TCP tells where a connection begins; of other protocols every packet may be a beginning.
@@ -194,6 +205,8 @@ struct flow_identity {
   /// Where it is counted as being here.
   std::uint16_t account_here = flow::no_account;
   bool owner = false;
+  /// It counts as load of its functions: it is open, and not the second tuple of a rewritten connection.
+  bool is_load = true;
   /// Whether it is found by its connection.
   bool is_named = false;
   /// From the former life of the switch: named, but without entries until its next packet.

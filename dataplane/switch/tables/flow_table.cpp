@@ -176,7 +176,7 @@ bool flow_table::add_entry(std::uint32_t flow, place where, path_step step, cons
   note_change(key);
   first_place_[flow] = index;
   kept_entries_ += is_kept(flow) ? 1 : 0;
-  if (counted_at != no_port)
+  if (counted_at != no_port && identities_[flow].is_load)
     counted_.ports[counted_at].flows_now.add();
   return true;
 }
@@ -190,7 +190,7 @@ bool flow_table::enters_by(std::uint32_t flow, const std::bitset<max_ports>& por
 
 void flow_table::erase_entry(std::uint32_t flow, std::uint32_t index) noexcept {
   const auto& gone = places_[index];
-  if (gone.counted_at != no_port)
+  if (gone.counted_at != no_port && identities_[flow].is_load)
     counted_.ports[gone.counted_at].flows_now.decrement();
   const auto key = key_of(flow, gone);
   entries_.erase(key);
@@ -239,10 +239,31 @@ void flow_table::count_here(std::uint32_t flow, std::uint16_t account) noexcept 
   const auto before = std::exchange(identities_[flow].account_here, account);
   if (before == account)
     return;
-  if (before != flow::no_account)
+  const bool is_load = identities_[flow].is_load;
+  if (before != flow::no_account) {
     counted_.paths[before].flows_here.decrement();
-  if (account != flow::no_account)
+    if (!is_load)
+      counted_.paths[before].idle_here.decrement();
+  }
+  if (account != flow::no_account) {
     counted_.paths[account].flows_here.add();
+    if (!is_load)
+      counted_.paths[account].idle_here.add();
+  }
+}
+
+void flow_table::review_load(std::uint32_t flow) noexcept {
+  auto& identity = identities_[flow];
+  const bool is_load = !live_[flow].is_closed() && identity.role < tuple_role::translated;
+  if (is_load == identity.is_load)
+    return;
+  const auto account = identity.account_here;
+  count_here(flow, flow::no_account);
+  identity.is_load = is_load;
+  count_here(flow, account);
+  for (auto index = first_place_[flow]; index != none; index = places_[index].next)
+    if (const auto port = places_[index].counted_at; port != no_port)
+      is_load ? counted_.ports[port].flows_now.add() : counted_.ports[port].flows_now.decrement();
 }
 
 void flow_table::remove(std::uint32_t flow) noexcept {
@@ -301,6 +322,7 @@ bool flow_table::restore(std::uint32_t index, const flow_file::stored_flow& stor
   if (!name_connection(index))
     return false;
   identities_[index].is_restored = true;
+  identities_[index].is_load = !made.is_closed() && identity.role < tuple_role::translated;
   if (path_slot != none)
     put_on(index, path_slot);
   counted_.flows_waiting.add();
@@ -334,6 +356,7 @@ void flow_table::lay_dormant(std::uint32_t flow, std::uint64_t now_ns, std::uint
 
 bool flow_table::wake(std::uint32_t flow, std::uint64_t now_ns) noexcept {
   auto& identity = identities_[flow];
+  review_load(flow);
   if (now_ns - live_[flow].last_used_ns >= evictable_after(identity))
     return false;
   // Or a source could have a share for each time that it lets its connections rest.

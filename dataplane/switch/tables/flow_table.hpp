@@ -149,11 +149,14 @@ public:
   /// source for a large one; with `only_unused` none that is in use. `none` if no other is near.
   [[nodiscard]] std::uint32_t find_victim(flow_origin from, std::uint32_t spared, bool only_unused,
                                           std::uint64_t now_ns) noexcept;
-  [[nodiscard]] flow_origin origin_of(port_id port, std::uint32_t tenant, const ip_address& source) const noexcept {
-    return shares_.origin_of(port, tenant, source);
+  [[nodiscard]] flow_origin origin_of(port_id port, std::uint32_t tenant, const ip_address& source,
+                                      std::optional<std::uint64_t> subscriber = {}) const noexcept {
+    return shares_.origin_of(port, tenant, source, subscriber);
   }
   /// Whether one more flow from there may be kept (flow_shares.hpp).
   [[nodiscard]] bool has_share_for(flow_origin from) const noexcept;
+  /// After it has closed or opened, or its tuple's role has changed. See flow_identity::is_load.
+  void review_load(std::uint32_t flow) noexcept;
   [[nodiscard]] bool is_kept(std::uint32_t flow) const noexcept { return shares_.kept_from(flow) > 0; }
   /// It is no victim until let_go(). @param port whose share it takes, or `no_port`. REQUIRES: it is not kept.
   void keep(std::uint32_t flow, port_id port) noexcept;

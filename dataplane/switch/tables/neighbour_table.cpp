@@ -70,6 +70,12 @@ void neighbour_table::requeue(std::uint32_t index, bool resolved) noexcept {
   enqueue(index);
 }
 
+void neighbour_table::doubt(port_id port, std::uint64_t now_ns) noexcept {
+  ++changes_;
+  for (auto index = known_[port].oldest; index != none; index = table_[index].newer)
+    table_[index].confirmed_ns = now_ns - reachable_ns_;
+}
+
 neighbour_table::answer neighbour_table::use(port_id port, const ip_address& address, std::uint64_t now_ns,
                                              bool create_it) noexcept {
   auto index = find(port, address);

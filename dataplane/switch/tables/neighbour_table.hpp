@@ -53,6 +53,11 @@ public:
     return holds_.free_items() > 0 && held_by_port_[port] <= (is_expected ? 4 : 1) * holds_.free_items();
   }
 
+  /// Whether one more may be asked for whom no packet waits.
+  [[nodiscard]] bool may_ask() const noexcept { return asked_.size < holds_.free_items() / 2; }
+  /// Those of the port are used until a new question stays unanswered. Cost: O(their number).
+  void doubt(port_id port, std::uint64_t now_ns) noexcept;
+
   /// The neighbour a packet is about to be sent to, entered if it is new and `create`.
   [[nodiscard]] answer use(port_id port, const ip_address& address, std::uint64_t now_ns, bool create) noexcept;
 

@@ -174,16 +174,17 @@ TEST_CASE("what may be a reply with another DSCP is looked up once") {
   CHECK(it.packet_ins().empty());
 }
 
-TEST_CASE("a flow without entries is looked up once more under new rules, and not with each packet") {
+TEST_CASE("a flow without entries is looked up once, and not with each packet or each change of other rules") {
   edge_with_service it{of_dscp(46)};
   it.rules.by_tenant[0].by_packet = linear_classifier_of({rule{}});
-  for (int change = 0; change < 2; ++change) {
-    it.order(it.rules);
-    it.receive(host, query().build());
-    it.order(refuse{it.packet_ins().at(0).hold, refuse::verdict::pass});
-    it.receive(host, query().build());
-    CHECK(it.sent().size() == 2);
-  }
+  it.order(it.rules);
+  it.receive(host, query().build());
+  it.order(refuse{it.packet_ins().at(0).hold, refuse::verdict::pass});
+  it.receive(host, query().build());
+  it.order(it.rules);
+  it.receive(host, query().build());
+  CHECK(it.packet_ins().empty());
+  CHECK(it.sent().size() == 3);
 }
 
 TEST_CASE("the initiator's edge drops a reply that another edge has sent past the chain") {

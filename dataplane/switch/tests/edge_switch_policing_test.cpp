@@ -155,6 +155,23 @@ TEST_CASE("none of a subnet's other sources shares a scanner's lot") {
   CHECK(refused == 0);
 }
 
+TEST_CASE("a scan from many addresses leaves room for other subscribers, and one from one address for its neighbours") {
+  flow_shares shares{1000, 42};
+  const auto origin = [&](std::uint64_t subscriber, std::uint32_t number) {
+    return shares.origin_of(host, 0, parse_ip("2001:db8::" + std::to_string(number)).value(), subscriber);
+  };
+  std::uint32_t flows = 0;
+  while (shares.has_room(origin(1, 0), 1000))
+    shares.add(flows++, origin(1, 0));
+  CHECK(shares.has_room(origin(1, 1), 1000));
+  for (; shares.has_room(origin(1, flows), 1000); ++flows)
+    shares.add(flows, origin(1, flows));
+  const auto scanned = flows;
+  while (shares.has_room(origin(2, 9999), 1000))
+    shares.add(flows++, origin(2, 9999));
+  CHECK(flows - scanned >= 40);
+}
+
 TEST_CASE("a modest source goes first on the port that it shares with a scan") {
   auto config = bench::small();
   config.packet_ins_of_modest = 4; // and three at once

@@ -226,7 +226,7 @@ class ManyNodes(unittest.TestCase):
         def status(asked):
             if asked.page == "store/batch" and (refused := refusal(asked)):
                 return refused
-            written.update(each["key_base64"] for each in asked.body.get("operations", []))
+            written.update(each["key_base64"] for each in asked.body.get("operations", []) if each["table"] != "placement")
             return 200
 
         self.nodes.status = status

@@ -108,7 +108,7 @@ class ClusterTest(unittest.TestCase):
         probes = self.lab.glocal("doctor", check=False).stdout
         offloads = "on" if "frames cross whole" in probes else "off"
         in_kernel = "tc-eBPF" in probes
-        for place, interface, merges in (("sub-edge", "underlay0", in_kernel), ("core", "port0", False),
+        for place, interface, merges in (("sub-edge", "underlay0", False), ("core", "port0", False),
                                          ("subscriber", "eth0", in_kernel and offloads == "off")):
             features = self.inside(place, "ethtool", "-k", interface)
             self.assertIn(f"\ngeneric-receive-offload: {'on' if merges else 'off'}", features)

@@ -66,7 +66,7 @@ def test_only_the_syns_of_a_download_reach_the_lcores_and_its_flow_counts_all(la
         return flow["usage"]
 
     eventually(lambda: min(counted()["bytes"], counted()["reply_bytes"]) > size, "the flow's usage has what the kernel has carried")
-    assert lab.instance("cgnat-1")["flows"] > 0
+    eventually(lambda: lab.instance("cgnat-1")["flows"] > 0, "the NAT's load has it")
 
 
 def test_a_flow_through_the_nat_loses_nothing_while_its_edge_reloads_or_crashes(lab):

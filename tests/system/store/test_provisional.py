@@ -1,5 +1,7 @@
 """`affinity: provisional`, at an edge that is cut off from the store for longer than its lease."""
 
+import pytest
+
 from testbed import ClusterFile, eventually
 from testbed.store import keys
 from testbed.web import WebServer, fetches
@@ -27,3 +29,28 @@ def test_the_edge_decides_alone_and_publishes_all_flows_when_it_is_back(lab):
     eventually(lambda: published() == 3, "all three flows are published", 60)
     assert fetches(lab["subscriber"])
     eventually(lambda: published() == 4, "the next flow is published")
+
+
+@pytest.mark.parametrize("other_edge", ["dc1", "dc2"])
+def test_flows_go_round_a_dead_stateless_instance_while_the_store_is_away(lab, other_edge):
+    def are_all_served():
+        return all(fetches(lab["subscriber"], timeout_s=1) for _ in range(8))
+
+    file = ClusterFile.shipped("figure3")
+    file["nodes"] = [node for node in file["nodes"] if node["name"] not in ("store2", "store3")]
+    file["store"] = {"slots": 4}
+    file.update(vnf_classes=[{"name": "filter", "stateful": False}], instances=[], services=[
+        {"name": "web", "match": [{"protocol": "tcp", "destination_ports": 80}], "chain": ["filter"], "policy": "round-robin"}])
+    file.add_instance("filter-1", "filter", "dc1")
+    file.add_instance("filter-2", "filter", other_edge)
+    lab.up(file)
+    WebServer(lab)
+    eventually(lambda: are_all_served() and len(lab.glocal.json("chain", "ls")["paths"]) == 2, "both instances have flows")
+
+    with lab.fault("partition", "store1"):
+        eventually(are_all_served, "flows are decided without the store")
+        lab["filter-1"].sh("ip link set in down; ip link set out down")
+        eventually(are_all_served, "all flows cross the other instance")
+    eventually(lambda: {tuple(path["instances"]) for path in lab.glocal.json("chain", "ls")["paths"]} == {("filter-2",)},
+               "the store has the repair", 60)
+    assert are_all_served()

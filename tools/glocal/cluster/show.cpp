@@ -14,6 +14,7 @@
 #include <cstdio>
 #include <iostream>
 #include <map>
+#include <set>
 
 namespace glocal::cli {
 namespace {
@@ -125,6 +126,29 @@ void print_section(const std::string& text) {
     std::cout << '\n' << text;
 }
 
+/// What the edges need and the store lacks, each once.
+std::string store_problems(const std::vector<answer>& answers) {
+  const auto names_in = [&](const char* key) {
+    std::set<std::string> all;
+    for (const auto& one : answers)
+      for (const auto& name : list(at(one.body, {"edge", key})))
+        all.insert(cell(name));
+    std::string out;
+    for (const auto& name : all)
+      out += (out.empty() ? "" : ", ") + name;
+    return out;
+  };
+  std::string out;
+  for (const auto& [key, what] : {std::pair{"lost_services", "services"}, {"lost_sets", "sets"}})
+    if (const auto names = names_in(key); !names.empty())
+      out += std::string{"ALARM: the store has lost these "} + what + " or their latest changes: " + names + '\n';
+  if (!out.empty())
+    out += "Edges keep what they had. Restore a backup, apply or load them again, or run 'glocal store accept'.\n";
+  if (const auto names = names_in("missing_sets"); !names.empty())
+    out += "Services name these sets, which do not exist and so match nothing: " + names + '\n';
+  return out;
+}
+
 void print_status(const node::cluster_state& state, const std::vector<answer>& answers,
                   const fault_tolerance& tolerance) {
   std::cout << "cluster " << state.cluster << " (" << state.config.string() << ")"
@@ -177,6 +201,7 @@ void print_status(const node::cluster_state& state, const std::vector<answer>& a
                        cell(at(lisp, {"map_requests"})), cell(at(lisp, {"map_registers"}))});
   }
   std::cout << nodes.text();
+  print_section(store_problems(answers));
   print_section(edges.text());
   print_section(switch_table(answers));
   print_section(offload_problems(answers));

@@ -76,6 +76,8 @@ void add_console_routes(httplib::Server& http, const console_api& api, const std
     const auto host = request.get_header_value("Host"), origin = request.get_header_value("Origin"),
                authorization = request.get_header_value("Authorization");
     const auto denial = console_denial({request.method, host, origin, authorization, request.path}, token);
+    if (!denial && request.path.starts_with("/api/")) // the page's files need no token
+      node::bounded_server::trust();
     if (!denial)
       return httplib::Server::HandlerResponse::Unhandled;
     response.status = denial->status;
@@ -109,7 +111,7 @@ int serve_console(const console_options& options) {
   watch_signals();
   console_api api{*found.state, config, options.allows_changes};
   const auto token = fmt::format("{:016x}{:016x}", random_bits(), random_bits());
-  node::bounded_server http{{.max_body_bytes = node::http_api::max_post_bytes}};
+  node::bounded_server http{{.max_body_bytes = node::http_api::max_post_bytes, .has_strangers = true}};
   add_console_routes(http, api, token);
   const auto port = http.start(*where);
   if (!port) {

@@ -8,6 +8,7 @@
 #include "tools/glocal/flows/flow_search.hpp"
 #include "tools/glocal/flows/flow_usage.hpp"
 #include "tools/glocal/flows/translated_flows.hpp"
+#include "tools/glocal/flows/tuple_search.hpp"
 #include "tools/glocal/table.hpp"
 
 #include <algorithm>
@@ -181,7 +182,7 @@ listing find_flows(const node::cluster_state& state, const std::string& text) {
   if (const auto tuple = parse_five_tuple(text); tuple && (tuple->source_port == 0) == (tuple->destination_port == 0))
     return look_up(state, *tuple);
   return list_flows(state, text.empty() ? "" : "contains=" + query_value(text),
-                    [&](const json& flow) { return cell(at(flow, {"tuple"})).find(text) != std::string::npos; });
+                    [&](const json& flow) { return names_tuple(text, cell(at(flow, {"tuple"}))); });
 }
 
 int chain_list(const view_options& options) {

@@ -5,6 +5,7 @@
 #include "tools/glocal/cells.hpp"
 #include "tools/glocal/commands.hpp"
 #include "tools/glocal/flows/flow_search.hpp"
+#include "tools/glocal/flows/tuple_search.hpp"
 #include "tools/glocal/table.hpp"
 
 #include <algorithm>
@@ -53,7 +54,7 @@ listing linked_translations(const node::cluster_state& state, const std::string&
     const auto tuple = cell(at(row, {"tuple"}));
     const bool is_named = whole && (whole->source_port == 0) == (whole->destination_port == 0)
                               ? tuple == to_string(*whole) || tuple == to_string(whole->reversed())
-                              : tuple.find(text) != std::string::npos;
+                              : names_tuple(text, tuple);
     return is_named || linked.contains(connection_in(row)) || linked.contains(connection_in(row, "original"));
   };
   for (;;) {

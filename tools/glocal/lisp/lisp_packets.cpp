@@ -55,6 +55,34 @@ json undecoded(byte_view message, const lisp::decode_error& why) {
   return {{"type", name}, {"not_decoded", lisp::to_string(why)}, {"payload", hex_text(message, shown_bytes)}};
 }
 
+bool is_control_message(byte_view message) {
+  const auto decoded = lisp::decode(message);
+  return decoded || !undecoded(message, decoded.error()).contains("error");
+}
+
+/// The control message of a datagram with the data port at one end, as NAT traversal sends them: bare, or behind a data
+/// header with the highest instance id, with or without IP and UDP headers of its own.
+std::optional<byte_view> control_message_in(byte_view payload) {
+  constexpr std::size_t data_header_bytes = 8;
+  constexpr std::uint32_t instance_of_control = 0xff'ffff;
+  if (payload.size() <= data_header_bytes)
+    return std::nullopt;
+  const auto rest = payload.subspan(data_header_bytes);
+  const bool is_marked = load_be32(payload.data() + 4) >> 8 == instance_of_control;
+  bytes frame(ethernet_header_bytes);
+  store_be16(frame.data() + 12, load_u8(rest.data()) >> 4 == 4 ? ethertype::ipv4 : ethertype::ipv6);
+  frame.insert(frame.end(), rest.begin(), rest.end());
+  if (parsed_packet inner; !parse(frame, inner)) {
+    if (!is_marked || inner.tuple.protocol != ip_protocol::udp || inner.is_fragment || inner.is_icmp_error)
+      return std::nullopt;
+    const auto message = rest.subspan(inner.payload_offset - ethernet_header_bytes, inner.payload_length);
+    return is_control_message(message) ? std::optional{message} : std::nullopt;
+  }
+  if (is_marked && is_control_message(rest))
+    return rest;
+  return is_control_message(payload) ? std::optional{payload} : std::nullopt;
+}
+
 std::string number_and(std::size_t count, const char* singular) {
   return std::to_string(count) + " " + singular + (count == 1 ? "" : "s");
 }
@@ -171,7 +199,7 @@ json packet_describer::describe_data(byte_view payload) {
     // As on the wire; reading took one off.
     shown["nsh_ttl"] = (read->header.nsh_ttl + 1u) & 0x3f;
   }
-  shown["inner"] = to_string(inner.tuple) + (inner.is_fragment ? " (fragment)" : "");
+  shown["inner"] = describe_packet(frame.data(), inner) + (inner.is_fragment ? " (fragment)" : "");
   shown["inner_bytes"] = inner.ip_total_length;
   ++counts_.types[shown["type"].get<std::string>()];
   return json{{"data", std::move(shown)}};
@@ -192,8 +220,8 @@ json packet_describer::describe(const captured_packet& packet) {
   }
   if (parsed.tuple.protocol != ip_protocol::udp || parsed.kind == packet_kind::arp)
     return nullptr;
-  const bool is_control = uses_port(parsed, lisp::control_port);
-  if (!is_control && !uses_port(parsed, lisp_data_port))
+  const bool is_data = uses_port(parsed, lisp_data_port) && parsed.tuple.destination_port != lisp::control_port;
+  if (!is_data && !uses_port(parsed, lisp::control_port))
     return nullptr;
   const auto payload = byte_view{packet.frame}.subspan(parsed.payload_offset, parsed.payload_length);
   json out{{"number", counts_.packets},
@@ -201,7 +229,8 @@ json packet_describer::describe(const captured_packet& packet) {
            {"source", endpoint(parsed.tuple.source, parsed.tuple.source_port)},
            {"destination", endpoint(parsed.tuple.destination, parsed.tuple.destination_port)},
            {"bytes", payload.size()}};
-  const auto content = is_control ? describe_control(payload) : describe_data(payload);
+  const auto message = is_data ? control_message_in(payload) : payload;
+  const auto content = message ? describe_control(*message) : describe_data(payload);
   out.update(content);
   return out;
 }

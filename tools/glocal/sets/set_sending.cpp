@@ -94,7 +94,7 @@ struct edges_at_position {
 };
 
 edges_at_position look_at_edges(const node::cluster_state& state, const std::string& name,
-                                const nlohmann::json& position) {
+                                const nlohmann::json& position, bool mends_loss) {
   edges_at_position out;
   for (const auto& edge : ask_edges_for_sets(state)) {
     const auto& its = at(edge.body, {"sets", name.c_str()});
@@ -105,17 +105,17 @@ edges_at_position look_at_edges(const node::cluster_state& state, const std::str
     }
     const auto& problem = out.behind[edge.node] =
         edge.reachable ? (its.is_object() ? its.value("problem", "") : "") : "it does not answer";
-    out.may_come |= problem.empty();
+    out.may_come |= problem.empty() || (mends_loss && at(its, {"lost"}) == true);
   }
   return out;
 }
 
 edges_at_position await_edges(const node::cluster_state& state, const set_options& options,
-                              const nlohmann::json& position) {
+                              const nlohmann::json& position, bool mends_loss) {
   const auto began = std::chrono::steady_clock::now();
   progress shown;
   for (;;) {
-    auto edges = look_at_edges(state, options.name, position);
+    auto edges = look_at_edges(state, options.name, position, mends_loss);
     const auto waited = std::chrono::steady_clock::now() - began;
     if (!edges.may_come || was_interrupted() || waited > std::chrono::duration<double>{options.how.timeout_s})
       return edges;
@@ -147,8 +147,9 @@ int set_send(const set_options& options, const std::string& verb) {
   auto reply = upload.send(verb, {{"name", options.name}, {"allow_empty", options.allows_empty}});
   if (reply.status != 200)
     return complain_of(reply);
-  const auto edges =
-      options.skips_edges ? edges_at_position{} : await_edges(nodes->state(), options, at(reply.body, {"position"}));
+  const auto edges = options.skips_edges
+                         ? edges_at_position{}
+                         : await_edges(nodes->state(), options, at(reply.body, {"position"}), verb == "load");
   reply.body["edges"] = edges.there;
   const auto* counted = verb == "load" ? "members" : verb == "add" ? "added" : "removed";
   if (options.how.format == output::json)

@@ -1,10 +1,12 @@
 #include "tools/glocal/store/backup.hpp"
 
 #include "actors/catalogue/catalogue_keeper.hpp"
+#include "actors/model/acceptance.hpp"
 #include "actors/model/catalogue_keys.hpp"
 #include "base/base64.hpp"
 #include "node/backup/backup_directory.hpp"
 #include "node/launcher/node_client.hpp"
+#include "node/sets/set_collector.hpp"
 #include "node/telemetry/object_writer.hpp"
 #include "store/api/slots.hpp"
 #include "tools/glocal/answers.hpp"
@@ -172,6 +174,7 @@ int store_backup(const backup_options& options) {
     complain(writer.error());
     return usage;
   }
+  const auto began = std::chrono::system_clock::now(); // which goes on while this machine sleeps
   set_heads sets;
   if (const auto code = sets.read(*found.state); code != done)
     return code;
@@ -180,7 +183,6 @@ int store_backup(const backup_options& options) {
   // The catalogue's head comes first: the rows that it names were written before it, and outlast it by a grace period.
   const auto first =
       store::slot_of(store::table::catalogue, model::keys::catalogue_head, static_cast<store::slot_id>(count));
-  const auto began = clock::now();
   for (std::uint64_t copied = 0; copied < count; ++copied) {
     const auto added = slots.copy((first + copied) % count, sets, *writer);
     if (!added)
@@ -189,7 +191,8 @@ int store_backup(const backup_options& options) {
     shown.show(copied + 1, count, "backup: " + std::to_string(rows) + " rows");
   }
   progress::clear();
-  const bool is_past_grace = clock::now() - began >= actors::dead_row_grace / 2;
+  const bool is_past_grace = std::chrono::system_clock::now() - began >=
+                             std::min<std::chrono::seconds>(actors::dead_row_grace, node::set_collector::grace) / 2;
   const auto finished = writer->finish();
   if (!finished) {
     complain(finished.error());
@@ -201,10 +204,24 @@ int store_backup(const backup_options& options) {
              "); make another backup");
     return partial;
   }
+  if (const auto fault = is_past_grace ? set_fault_in(options.directory) : std::string{}; !fault.empty()) {
+    complain("a set changed during this long backup (" + fault + "); make another backup");
+    return partial;
+  }
   return done;
 }
 
 namespace {
+
+int write_acceptance(store_nodes& nodes) {
+  const json body{{"repeat", true},
+                  {"operations", json::array({json{{"operation", "put"},
+                                                   {"table", "placement"},
+                                                   {"key", model::acceptance::key},
+                                                   {"value", model::acceptance::value(model::acceptance::now())}}})}};
+  const auto reply = nodes.call(batch_path, body.dump(), true);
+  return reply.status == 200 ? done : complain_of(reply);
+}
 
 using row_list = std::vector<node::backup_row>;
 
@@ -536,6 +553,18 @@ private:
 
 } // namespace
 
+int store_accept(const std::string& cluster) {
+  int code = done;
+  store_options how;
+  how.cluster = cluster;
+  auto nodes = store_nodes::find(how, code, store_nodes::among::with_store);
+  if (!nodes)
+    return code;
+  if (code = write_acceptance(*nodes); code == done)
+    std::cout << "edges now give up the services and sets that the store has lost\n";
+  return code;
+}
+
 int store_restore(const restore_options& options) {
   const auto from = node::backup_reader::open(options.directory);
   if (!from) {
@@ -575,6 +604,8 @@ int store_restore(const restore_options& options) {
   restorer::outcome end;
   if (code = work.write(end); code == done)
     code = work.write_catalogue(end);
+  if (code == done)
+    code = write_acceptance(*nodes);
   if (code != done && code != partial) {
     complain("the restore stopped early; the rows written so far stay; run it again to continue");
     return code;

@@ -24,5 +24,7 @@ struct restore_options {
 };
 /// Writes what the backup has and the store has not. One that broke off goes on when it is run again.
 int store_restore(const restore_options& options);
+/// Tells the edges that the store is right as it is. A restore does that too.
+int store_accept(const std::string& cluster);
 
 } // namespace glocal::cli

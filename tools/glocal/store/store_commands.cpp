@@ -231,6 +231,16 @@ void add_store_commands(CLI::App& app, int& result) {
   sub->add_flag("--any-cluster", all->restore.any_cluster, "accept a backup of a cluster with another name");
   sub->add_flag("--dry-run", all->restore.dry_run, "check and compare, and write nothing");
   sub->callback([all, &result] { result = store_restore(all->restore); });
+
+  sub =
+      command(*store, "accept", "Start afresh with a store that has lost services or sets",
+              "  glocal store accept\n\n"
+              "Edges keep the services and sets that a new or rolled-back store lacks, and 'glocal status' raises an "
+              "alarm.\nAfter this command they give them up, so traffic that only those have matched passes without a "
+              "chain.\n\n"
+              "Exit codes: 0 done, 5 no answer.");
+  add_cluster(sub, all->restore.cluster);
+  sub->callback([all, &result] { result = store_accept(all->restore.cluster); });
 }
 
 } // namespace glocal::cli
