@@ -273,6 +273,7 @@ child_list edge_role::children() {
                        .shared = *shared_,
                        .secret_file = secret_file_of(node_),
                        .services_file = node_.options.data_dir / (node_.self.name + ".services"),
+                       .leases_file = node_.options.data_dir / (node_.self.name + ".leases"),
                        .transport = node_.transport,
                        .has_carrier =
                            [this](const dataplane::port_config& port) {

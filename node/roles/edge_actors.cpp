@@ -39,6 +39,16 @@ bool shares_prefixes(const edge_ports& ports) {
   return std::ranges::any_of(ports.attachments, &actors::attachment_view::is_shared);
 }
 
+/// Whether its hosts may take their flows to another edge.
+bool may_lose_hosts(const cluster_config& config, const node_config& self) {
+  std::set<model::tenant_id> with_roaming;
+  for (const auto& node : config.nodes)
+    for (const auto& attachment : node.attachments)
+      if (!attachment.roaming.empty())
+        with_roaming.insert(attachment.tenant);
+  return std::ranges::any_of(self.attachments, [&](const auto& each) { return with_roaming.contains(each.tenant); });
+}
+
 /// Whether any two edges have the same prefix, or any tenant two borders.
 bool has_redundant_edges(const cluster_config& config) {
   std::set<std::pair<model::tenant_id, ip_prefix>> prefixes;
@@ -176,8 +186,12 @@ std::vector<runtime::child_spec> edge_children(edge_surroundings in) {
     settings.transport = here->transport;
     settings.services_file = here->services_file;
     settings.presumed_services = here->config.services;
-    if (shares_prefixes(here->ports))
+    if (const bool is_redundant = shares_prefixes(here->ports);
+        is_redundant || may_lose_hosts(here->config, here->self)) {
       settings.flows_outlive = std::max(here->config.flow.established_timeout, here->config.flow.idle_timeout);
+      if (!is_redundant)
+        settings.leases_file = here->leases_file;
+    }
     for (const auto& attachment : here->ports.attachments)
       for (const auto& prefix : attachment.prefixes)
         if (!attachment.is_shared)

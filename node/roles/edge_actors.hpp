@@ -37,6 +37,8 @@ struct edge_surroundings {
   std::filesystem::path secret_file{};
   /// As of actors::service_memory.
   std::filesystem::path services_file{};
+  /// As of actors::former_leases.
+  std::filesystem::path leases_file{};
   /// Off where nothing blocks and time is virtual.
   bool has_threads = true;
   /// Off where functions and the other edges' switches are imagined.

@@ -240,7 +240,7 @@ private:
       const auto tuple = users_.connections[i].tuple;
       const auto row = cluster_.execute(store::get_op{store::table::flows, model::keys::flow(0, tuple)}).value().found;
       const auto owner = row ? model::decode<model::flow_record>(row->value).value().initiator : "nobody";
-      expect(owner.starts_with("sub") && row->lease == actors::eid_lease_of(owner, cluster_.lease_of(owner)),
+      expect(owner.starts_with("sub") && row->lease == actors::flow_lease_of(owner, cluster_.lease_of(owner)),
              fmt::format("the row of {} is on no lease of {}", to_string(tuple), owner));
     }
     if (mutant_ == border_mutant::nats_publish_nothing)

@@ -1,3 +1,4 @@
+#include "actors/edge/service/edge_controller.hpp"
 #include "actors/edge/shared/messages.hpp"
 #include "actors/edge/steering/scaler.hpp"
 #include "actors/model/codec.hpp"
@@ -77,7 +78,7 @@ void check_connections(story& it) {
     const auto& edge = it.users.edge_of(each);
     const auto record = model::decode<model::flow_record>(row->value).value();
     REQUIRE(record.initiator == edge);
-    REQUIRE(row->lease == cluster.lease_of(edge));
+    REQUIRE(row->lease == actors::flow_lease_of(edge, cluster.lease_of(edge)));
     const auto path = cluster.execute(store::get_op{store::table::paths, model::keys::path(record.path)}).value().found;
     REQUIRE(path);
     const auto instances = model::decode<model::service_path>(path->value).value().instances;

@@ -234,6 +234,22 @@ TEST_CASE("a subnet that an edge gives up is sent to whoever has a wider prefix"
   it.check_all_are_answered();
 }
 
+TEST_CASE("a host that roams from an edge which has long been cut off from the store keeps its functions") {
+  changing_network it;
+  it.cluster.simulation.network().partition({{"a"}, {"s1"}});
+  it.pass(3 * it.cluster.config.store.lease_ttl);
+  for (const auto& each : it.users.connections) {
+    INFO(to_string(each.tuple));
+    const auto& host = it.users.hosts[each.client];
+    REQUIRE(
+        it.row(store::table::flows, model::keys::flow(host.tenant, project(it.cluster.config.flow.key, each.tuple))));
+  }
+  it.users.hosts[it.at_home].edge = "b";
+  it.pass(3s);
+  it.cluster.simulation.network().heal();
+  it.check_all_are_answered();
+}
+
 TEST_CASE("a host is found at home when it may roam no more") {
   changing_network it;
   it.users.hosts[it.at_home].edge = "b";

@@ -278,6 +278,7 @@ std::vector<runtime::child_spec> simulated_cluster::children_of(machine& it) {
         .directory = it.transport.directory,
         .shared = actors::edge_shared_state{it.file->flow.capacity, directory_ / (self.name + ".tags")},
         .secret_file = directory_ / (self.name + ".secret"),
+        .leases_file = directory_ / (self.name + ".leases"),
         .has_threads = false};
     it.offers = here.shared.offers;
     add("edge/" + self.name, [here](caf::local_actor& parent) {

@@ -39,7 +39,10 @@ edge_controller::edge_controller(caf::actor_config& config, edge_controller_sett
     : observed_actor{config, "edge controller", edge_names::controller(settings.node)}, settings_{std::move(settings)},
       supervisor_{std::move(supervisor)}, store_client_{store_client}, directory_{std::move(directory)},
       store_{*this, std::move(store_client)}, eid_lease_{eid_lease_of(settings_.node, settings_.lease)},
-      visitor_lease_{store::node_lease(settings_.node, store::lease_use::visitors, 0)} {
+      visitor_lease_{store::node_lease(settings_.node, store::lease_use::visitors, 0)},
+      flow_lease_{
+          flow_lease_of(settings_.node, settings_.lease),
+          std::clamp(settings_.flows_outlive + eid_ttl / renewals_per_ttl, eid_ttl, store::limits::longest_ttl)} {
   for (const auto& mapping : settings_.mappings)
     mappings_.emplace(model::keys::mapping(mapping.tenant, mapping.eid), mapping);
   lose_mappings();
@@ -106,6 +109,8 @@ void edge_controller::renew_lease() {
     if (!renewed)
       note_error("cannot renew this edge's lease in the store, will retry: " +
                  std::string{store::name(renewed.error())});
+    else if (flow_lease_.renewed && (renewals_ = std::min(renewals_ + 1, renewals_per_ttl)) == renewals_per_ttl)
+      former_leases_.revoke(store_);
     const auto period = settings_.lease_ttl / renewals_per_ttl;
     delayed_send(this, renewed ? period : std::min(period, grant_pause), runtime::tick_atom_v);
     keep_eids();
@@ -117,6 +122,8 @@ void edge_controller::renew_lease() {
 void edge_controller::keep_eids() {
   keep(visitor_lease_);
   keep(eid_lease_);
+  if (settings_.flows_outlive.count() > 0)
+    keep(flow_lease_);
 }
 
 void edge_controller::keep(lasting_lease& lease) {
@@ -128,7 +135,7 @@ void edge_controller::keep(lasting_lease& lease) {
     return go_on();
   const auto answered = [this, &lease, go_on](const expected<void, store::store_error>& done) {
     if (done) {
-      if (!std::exchange(lease.renewed, clock().now()) && &lease == &eid_lease_ && settings_.flows_outlive.count() > 0)
+      if (!std::exchange(lease.renewed, clock().now()) && &lease == &flow_lease_)
         tell_lease_regained();
       return go_on();
     }
@@ -142,9 +149,7 @@ void edge_controller::keep(lasting_lease& lease) {
   if (lease.renewed)
     store_.renew_lease(lease.id, answered);
   else
-    store_.grant_lease(
-        lease.id, std::clamp(settings_.flows_outlive + eid_ttl / renewals_per_ttl, eid_ttl, store::limits::longest_ttl),
-        answered);
+    store_.grant_lease(lease.id, lease.ttl, answered);
 }
 
 void edge_controller::lose_mappings() {
@@ -324,7 +329,7 @@ void edge_controller::start_module(const std::string& name, const service_bindin
       std::make_shared<chain_classes>(traits_of_chain(binding.service, catalogue_.now().classes));
   settings.edge = settings_.node;
   settings.cookie = binding.cookie;
-  settings.lease = settings_.flows_outlive.count() > 0 ? eid_lease_.id : settings_.lease;
+  settings.lease = settings_.flows_outlive.count() > 0 ? flow_lease_.id : settings_.lease;
   settings.idle_timeout = settings_.idle_timeout;
   settings.decision_deadline = settings_.decision_deadline;
   settings.flow_capacity = settings_.flow_capacity;
@@ -371,7 +376,9 @@ runtime::state_entries edge_controller::state_summary() const {
     services.push_back(name);
   const auto presumed = static_cast<std::size_t>(
       std::ranges::count_if(settings_.presumed_services, [this](const auto& each) { return is_presumed(each); }));
-  return {{"ready", lease_held_ && eid_lease_.renewed && unpublished_.empty() && publishing_ == 0 && is_reconciled_},
+  const bool has_leases =
+      lease_held_ && eid_lease_.renewed && (flow_lease_.renewed || settings_.flows_outlive.count() == 0);
+  return {{"ready", has_leases && unpublished_.empty() && publishing_ == 0 && is_reconciled_},
           {"lease_held", lease_held_},
           {"leases_lost", leases_lost_},
           {"catalogue", catalogue_.now().stored.head.id.generation},

@@ -11,6 +11,7 @@
 #include "actors/catalogue/catalogue_follower.hpp"
 #include "actors/catalogue/service_memory.hpp"
 #include "actors/edge/service/chain_classes.hpp"
+#include "actors/edge/service/former_leases.hpp"
 #include "actors/edge/shared/edge_shared_state.hpp"
 #include "actors/edge/shared/left_rows.hpp"
 #include "actors/edge/shared/messages.hpp"
@@ -38,15 +39,22 @@ inline constexpr std::chrono::milliseconds eid_ttl = std::chrono::hours{1};
   return store::node_lease(node, store::lease_use::eids, lease);
 }
 
+/// What the rows of a process's flows hang on, where other edges may take them over. @param lease that of the process.
+[[nodiscard]] inline store::lease_id flow_lease_of(const std::string& node, store::lease_id lease) {
+  return store::node_lease(node, store::lease_use::flows, lease);
+}
+
 struct edge_controller_settings : edge_shared_state {
   explicit edge_controller_settings(const edge_shared_state& shared) : edge_shared_state{shared} {}
 
   std::string node;
   store::lease_id lease = 0;
   std::chrono::milliseconds lease_ttl{10'000};
-  /// Not 0 where other edges may take over this one's flows: their rows then hang on eid_lease_of(), which outlives
+  /// Not 0 where other edges may take over this one's flows: their rows then hang on flow_lease_of(), which outlives
   /// the process by at least so long.
   std::chrono::milliseconds flows_outlive{0};
+  /// As of former_leases. Empty where the rows that a former process has left may still be another edge's to take.
+  std::filesystem::path leases_file;
   std::chrono::nanoseconds idle_timeout{0};
   /// As of service_module_settings.
   std::chrono::milliseconds decision_deadline{2000};
@@ -72,9 +80,9 @@ public:
   [[nodiscard]] runtime::state_entries state_summary() const override;
 
 private:
-  /// One of `eid_ttl`, or longer.
   struct lasting_lease {
     store::lease_id id = 0;
+    std::chrono::milliseconds ttl = eid_ttl;
     /// Last; none while it is not held.
     std::optional<std::chrono::steady_clock::time_point> renewed{};
   };
@@ -114,7 +122,10 @@ private:
   std::size_t publishing_ = 0;
   bool lease_held_ = false, is_reconciled_ = false;
   /// Of what is attached: this process's, as the next may have other attachments. Of visitors: the edge's.
-  lasting_lease eid_lease_, visitor_lease_;
+  lasting_lease eid_lease_, visitor_lease_, flow_lease_;
+  former_leases former_leases_{settings_.leases_file, flow_lease_.id};
+  /// Of the process's lease, since the flows have theirs. After a lease's time they are taken over.
+  int renewals_ = 0;
   /// Keys of visitors' rows that are on their way to the store.
   std::set<std::string> welcoming_;
   /// Times the lease ran out.

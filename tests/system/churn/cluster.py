@@ -314,7 +314,6 @@ class Churn:
         done = [f"{step.__doc__}: {step()}" for step in steps]
         self.edges, self.instances = everywhere, {name: where for name, where in instances.items() if name not in others} | self.instances
         self.lab[edge].run("ip", "link", "set", "mgmt0", "up")
-        # Its rows have gone with its lease. Until they are back, the flows of a host that roams are new ones.
         eventually(lambda: lasting <= (all_rows(self.lab) or {}).keys() and has_published(self.lab, edge), f"{edge} has its rows again", 60)
         return f"{edge}, while {', and '.join(done)}"
 
