@@ -1,5 +1,6 @@
 // The kernel's offload on real veth pairs, beside a switch that has none: both get the same frames, and have to send
 // the same. In a network namespace of its own; skipped without the privileges that eBPF needs.
+// Cases with the tag [kernel] depend on what a kernel does with frames, and also run on Debian's (scripts/guest).
 
 #include "base/os/descriptor.hpp"
 #include "base/random.hpp"
@@ -62,6 +63,14 @@ bool make_links() {
   return true;
 }
 
+/// A packet socket takes VIRTIO_NET_HDR_GSO_UDP_L4 from Linux 6.2 on.
+bool can_send_long_datagrams() {
+  std::pair<int, int> release;
+  char dot = 0;
+  std::ifstream{"/proc/sys/kernel/osrelease"} >> release.first >> dot >> release.second;
+  return release >= std::pair{6, 2};
+}
+
 std::uint64_t real_now_ns() {
   return static_cast<std::uint64_t>(std::chrono::steady_clock::now().time_since_epoch().count());
 }
@@ -75,7 +84,8 @@ struct lab_settings {
   std::uint16_t vlan = 0, outer_vlan = 0;
   bool is_over_v6 = false;
   function_kind function = function_kind::plain;
-  std::uint64_t start_ns = real_now_ns();
+  /// The kernel holds a lease against the real clock. This one is far ahead, so that none ends on a slow machine.
+  std::uint64_t start_ns = real_now_ns() + 3'600'000'000'000;
 
   [[nodiscard]] const char* far_rloc() const { return is_over_v6 ? far_rloc_v6 : "192.0.2.1"; }
   [[nodiscard]] std::uint16_t outer_vlan_of(port_id port) const { return port == host ? outer_vlan : 0; }
@@ -491,7 +501,7 @@ std::vector<sent_frame> without_outer_ids(std::vector<sent_frame> all) {
 
 } // namespace
 
-TEST_CASE("random packets leave the kernel as they leave the lcore, byte for byte, and are counted alike") {
+TEST_CASE("random packets leave the kernel as they leave the lcore, byte for byte, and are counted alike", "[kernel]") {
   if (!make_links())
     return;
   const auto seed = Catch::rngSeed() != 0 ? Catch::rngSeed() : static_cast<std::uint32_t>(random_bits());
@@ -504,7 +514,6 @@ TEST_CASE("random packets leave the kernel as they leave the lcore, byte for byt
                            lab_settings{.vlan = 7, .outer_vlan = 300, .is_over_v6 = true},
                            lab_settings{.is_over_v6 = true, .function = tags_in_vlans});
   settings.whole_frames = GENERATE(true, false);
-  settings.start_ns = real_now_ns();
   CAPTURE(settings.whole_frames, settings.vlan, settings.outer_vlan, settings.is_over_v6, settings.function);
   lab net{settings};
   std::uint64_t all = 0, by_kernel = 0;
@@ -592,7 +601,8 @@ TEST_CASE("packets of an offloaded flow that need a decision or fail a check go 
   });
 }
 
-TEST_CASE("a frame with an unfinished checksum is forwarded by the kernel, and arrives with the right one") {
+TEST_CASE("a frame with an unfinished checksum is forwarded by the kernel, and arrives with the right one",
+          "[kernel]") {
   if (!make_links())
     return;
   lab net;
@@ -608,7 +618,7 @@ TEST_CASE("a frame with an unfinished checksum is forwarded by the kernel, and a
     }
 }
 
-TEST_CASE("a frame whose unfinished checksum would overwrite its ports is not forwarded") {
+TEST_CASE("a frame whose unfinished checksum would overwrite its ports is not forwarded", "[kernel]") {
   if (!make_links())
     return;
   lab net{{.whole_frames = GENERATE(true, false)}};
@@ -943,7 +953,7 @@ TEST_CASE("the lcore gets all frames again when somebody removes the program fro
   CHECK_FALSE(net.compare(flow.plain(flow.entries.front())));
 }
 
-TEST_CASE("a function's device without offloads gets the segments of a long frame, with their checksums") {
+TEST_CASE("a function's device without offloads gets the segments of a long frame, with their checksums", "[kernel]") {
   if (!make_links())
     return;
   shell("ethtool -K " + near_name(in_arm) + " tx off sg off tso off gso off >/dev/null");
@@ -955,7 +965,8 @@ TEST_CASE("a function's device without offloads gets the segments of a long fram
   CHECK(result.sent == as_segments(net.reference, in, request));
 }
 
-TEST_CASE("an unfinished frame leaves a tunnel through the lcore where the kernel would keep it marked as a tunnel's") {
+TEST_CASE("an unfinished frame leaves a tunnel through the lcore where the kernel would keep it marked as a tunnel's",
+          "[kernel]") {
   if (!make_links())
     return;
   lab net{{.whole_frames = false}};
@@ -969,7 +980,7 @@ TEST_CASE("an unfinished frame leaves a tunnel through the lcore where the kerne
   CHECK(result.sent == as_segments(net.reference, in, request));
 }
 
-TEST_CASE("a long frame enters a tunnel whole, is counted as its segments, and is cut where it has to be") {
+TEST_CASE("a long frame enters a tunnel whole, is counted as its segments, and is cut where it has to be", "[kernel]") {
   if (!make_links())
     return;
   const bool link_has_offloads = GENERATE(true, false);
@@ -979,20 +990,26 @@ TEST_CASE("a long frame enters a tunnel whole, is counted as its segments, and i
                            lab_settings{.function = function_kind::tags_in_macs},
                            lab_settings{.function = function_kind::tags_in_vlans});
   settings.whole_frames = GENERATE(true, false);
-  settings.start_ns = real_now_ns();
   CAPTURE(link_has_offloads, settings.whole_frames, settings.vlan, settings.is_over_v6, settings.function);
   lab net{settings};
   const bool is_from_host = settings.function == function_kind::plain;
-  const auto flow =
-      net.connect(is_from_host ? path : path_here, GENERATE(ip_protocol::tcp, ip_protocol::udp), GENERATE(false, true));
-  const auto [in, request] = unfinished_frame(flow, flow.entries[is_from_host ? 0 : 1]);
-  const auto result = net.inject(in, request, 11);
-  CHECK(result.frames_on_link == (link_has_offloads ? 1 : 11));
-  CHECK(without_outer_ids(result.sent) == as_segments(net.reference, in, request));
+  const port_id from = is_from_host ? host : out_arm;
+  for (const auto protocol : {ip_protocol::tcp, ip_protocol::udp})
+    for (const bool is_v6 : {false, true}) {
+      if (protocol == ip_protocol::udp && !can_send_long_datagrams())
+        continue;
+      CAPTURE(protocol, is_v6);
+      const auto flow = net.connect(is_from_host ? path : path_here, protocol, is_v6);
+      const auto [in, request] = unfinished_frame(flow, flow.entries[is_from_host ? 0 : 1]);
+      REQUIRE(in.port == from);
+      const auto result = net.inject(in, request, 11);
+      CHECK(result.frames_on_link == (link_has_offloads ? 1 : 11));
+      CHECK(without_outer_ids(result.sent) == as_segments(net.reference, in, request));
+    }
   net.advance(offload_upkeep::collect_interval);
   const auto &ours = net.process->lcore.channel.statistics(), &wanted = net.reference.channel.statistics();
-  CHECK(ours.ports[in.port].rx_packets.value() == wanted.ports[in.port].rx_packets.value());
-  CHECK(ours.ports[in.port].rx_bytes.value() == wanted.ports[in.port].rx_bytes.value());
+  CHECK(ours.ports[from].rx_packets.value() == wanted.ports[from].rx_packets.value());
+  CHECK(ours.ports[from].rx_bytes.value() == wanted.ports[from].rx_bytes.value());
   CHECK(ours.ports[under].tx_bytes.value() == wanted.ports[under].tx_bytes.value());
   CHECK(ours.paths[path].packets[0].value() == wanted.paths[path].packets[0].value());
   CHECK(ours.paths[path].bytes[0].value() == wanted.paths[path].bytes[0].value());

@@ -20,7 +20,7 @@ def send(out: socket.socket, destination: tuple[str, int]) -> None:
                 return
             print(sent, flush=True)
             sys.stdin.readline()
-        out.sendto(b"%d" % sent, destination)
+        out.sendto(b"%012d" % sent, destination)  # the kernel takes no IPv4 packet of under 40 bytes out of IPv6
         sent += 1
 
 

@@ -1,6 +1,8 @@
 """Instances live under traffic: they move, with their state, are drained and ended, without a failed request or a lost packet.
 Functions that are a program of their own, or were there before the cluster, do their work like others."""
 
+import json
+
 import pytest
 
 from testbed import ClusterFile, eventually, nft
@@ -45,8 +47,11 @@ def web(module_lab):
     file.add("vnf_classes", name="relay", driver="process", stateful=False, command=frame_function(module_lab, "relay"))
     file.add_instance("relay-1", "relay", "dc1")
     module_lab.up(file)
-    for host in "subscriber", "web":  # segments are counted, and a whole frame would count as one
-        module_lab[host].sh("ethtool --offload eth0 tso off gso off")
+    for host, edge in ("subscriber", "sub-edge"), ("web", "inet-edge"):  # segments are counted, and a whole frame would count as one
+        peer = json.loads(module_lab[host].sh("ip -j link show eth0"))[0]["link_index"]
+        device, = (link["ifname"] for link in json.loads(module_lab[edge].sh("ip -j link")) if link["ifindex"] == peer)
+        module_lab[host].sh("ethtool --offload eth0 tso off gso off gro off")
+        module_lab[edge].sh(f"ethtool --offload {device} tso off gso off")
     return WebServer(module_lab)
 
 

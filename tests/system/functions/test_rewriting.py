@@ -56,7 +56,9 @@ def test_connections_go_on_whatever_befalls_the_nats_and_their_edges(lab):
     lab["web"].start_program("echoes", "serve", GOOD, 7).expect("listening")
     caller = lab["subscriber"].start_program("caller", *[GOOD] * 8)
     assert not broken()
-    eventually(lambda: 0 < flows_of_nats() == len(lab.glocal.json("flow", "ls")["flows"]), "the NATs have as many flows as the store")
+    caller.tell("[]")
+    connections = len(json.loads(caller.line()))
+    eventually(lambda: flows_of_nats() == connections, "the NATs count each open connection once, and no closed one")
 
     for edge in "dc1", "dc2":
         lab.glocal("actors", "kill", f"edge/{edge}/switch", "--node", edge)

@@ -20,7 +20,7 @@ def run_in_guest(*command):
 
 
 def test_the_offloads_own_tests_pass():
-    run_in_guest(TOOLS.parent / "dataplane" / "dpdk" / "offload_netns_test", "~[whole_frames]")
+    run_in_guest(TOOLS.parent / "dataplane" / "dpdk" / "offload_netns_test", "[kernel]")
 
 
 def test_functions_get_merged_frames():

@@ -44,12 +44,12 @@ def test_the_edges_own_packets_cross_no_chain(lab):
 
 
 def test_no_host_may_send_from_an_edges_address(lab):
-    before = lab.drops().get("spoofed_source at sub1", 0)
+    before = lab.edge("sub1")["drops"].get("spoofed_source", 0)
     lab["home"].sh("ip address add 10.1.0.99/24 dev eth0; ip address add 10.1.0.3/32 dev lo; ip route add default via 10.1.0.2;"
                    "sysctl -qw net.ipv4.conf.all.arp_ignore=1 net.ipv4.conf.all.arp_announce=2")
     assert not lab["home"].succeeds("ping", "-c", 1, "-W", 1, "-I", "10.1.0.3", GOOD.v4)
     lab["home"].sh("ip -4 address flush eth0; ip address delete 10.1.0.3/32 dev lo")
-    assert lab.drops()["spoofed_source at sub1"] > before
+    assert lab.edge("sub1")["drops"]["spoofed_source"] > before
 
 
 def test_the_daemons_are_confined_and_bfd_has_its_ports(lab):

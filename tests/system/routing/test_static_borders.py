@@ -8,11 +8,11 @@ SITES = ("198.51.100.9", "2001:db8:f::9")
 PINGS, PING_BYTES = 5, 1300
 
 
-def is_served_by(lab, router):
+def is_served_by(lab, router, sites=SITES):
     """Both routers have the sites' addresses. Large pings show in the counters of the one that answers."""
     before = lab[router].interface_counters("eth0")["rx_bytes"]
-    answered = all(lab["subscriber"].succeeds("ping", "-c", PINGS, "-i", 0.01, "-s", PING_BYTES, "-W", 1, site) for site in SITES)
-    return answered and lab[router].interface_counters("eth0")["rx_bytes"] - before >= len(SITES) * PINGS * PING_BYTES
+    answered = all(lab["subscriber"].succeeds("ping", "-c", PINGS, "-i", 0.01, "-s", PING_BYTES, "-W", 1, site) for site in sites)
+    return answered and lab[router].interface_counters("eth0")["rx_bytes"] - before >= len(sites) * PINGS * PING_BYTES
 
 
 @pytest.fixture(scope="module")
@@ -37,8 +37,11 @@ def lab(module_lab):
 
 def test_the_other_border_has_the_traffic_while_a_router_does_not_answer(lab):
     lab["router1"].run("sysctl", "-w", "net.ipv4.icmp_echo_ignore_all=1")
-    eventually(lambda: is_served_by(lab, "router2"), "the other border has it")
-    lab["router1"].run("sysctl", "-w", "net.ipv4.icmp_echo_ignore_all=0")
+    eventually(lambda: is_served_by(lab, "router2", SITES[:1]), "the other border has IPv4")
+    assert is_served_by(lab, "router1", SITES[1:])
+    lab["router1"].run("sysctl", "-w", "net.ipv6.icmp.echo_ignore_all=1")
+    eventually(lambda: is_served_by(lab, "router2"), "and then IPv6")
+    lab["router1"].run("sysctl", "-w", "net.ipv4.icmp_echo_ignore_all=0", "net.ipv6.icmp.echo_ignore_all=0")
     eventually(lambda: is_served_by(lab, "router1"), "it comes back with the router")
 
 

@@ -7,6 +7,7 @@
 
 #include <spdlog/fmt/fmt.h>
 
+#include <cstdio>
 #include <cstring>
 #include <fstream>
 #include <iostream>
@@ -57,7 +58,10 @@ private:
 
 /// Leaves the last piece in `upload`. @return an exit code; the reason is printed.
 int upload_file(const set_options& options, member_upload& upload) {
-  std::ifstream file{options.file == "-" ? "/dev/stdin" : options.file, std::ios::binary};
+  std::ifstream named;
+  if (options.file != "-") // another user's pipe can be read, but not opened again
+    named.open(options.file, std::ios::binary);
+  auto& file = options.file == "-" ? std::cin : named;
   std::error_code failure;
   if (!file || std::filesystem::is_directory(options.file, failure)) {
     complain(options.file + ": " + (file ? "is a directory" : std::strerror(errno)));
@@ -78,6 +82,10 @@ int upload_file(const set_options& options, member_upload& upload) {
   if (was_interrupted()) {
     complain("interrupted; nothing was changed");
     return interrupted;
+  }
+  if (std::ferror(stdin) != 0) { // std::cin takes that for the end
+    complain("standard input can't be read; nothing was changed");
+    return failed;
   }
   if (bad) {
     complain(fmt::format("{}:{}: {}; nothing was changed", options.file, bad->line, bad->why));
