@@ -49,6 +49,10 @@ endif()
 
 add_library(glocal_flags INTERFACE)
 target_compile_options(glocal_flags INTERFACE -Wall -Wextra -Werror -Wnon-virtual-dtor -Woverloaded-virtual)
+# GCC 14 suspects any reference that a call with a temporary argument returns, and the unused alternatives of a moved variant.
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13)
+  target_compile_options(glocal_flags INTERFACE -Wno-dangling-reference -Wno-maybe-uninitialized)
+endif()
 target_include_directories(glocal_flags INTERFACE ${CMAKE_SOURCE_DIR})
 
 # glocal_library(NAME SOURCES a.cpp ... [LINKS lib ...]): a static library that includes from the top of the tree.

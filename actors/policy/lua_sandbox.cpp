@@ -2,7 +2,10 @@
 
 #include "base/escape.hpp"
 
-#include <lua.hpp>
+// Not lua.hpp, which declares C linkage: the C++ build of Debian 13 has none.
+#include <lauxlib.h>
+#include <lua.h>
+#include <lualib.h>
 
 #include <cstdlib>
 #include <ctime>

@@ -2,7 +2,8 @@
 
 #include "base/hash.hpp"
 
-#include <lua.hpp>
+#include <lauxlib.h>
+#include <lua.h>
 
 #include <algorithm>
 #include <bit>

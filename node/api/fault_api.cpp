@@ -34,7 +34,8 @@ nlohmann::json stall_actor(const runtime::observatory& actors, const nlohmann::j
   if (!name.is_string() || !time.is_number_unsigned() || time > longest_ms)
     throw api_refusal{400, "the body needs the string 'name', and in 'ms' the milliseconds of a day at most"};
   for (const auto& each : actors.snapshot())
-    if (each.name == name && actors.stall(each.id, std::chrono::milliseconds{time.get<std::int64_t>()}))
+    if (each.name == name.get_ref<const std::string&>() &&
+        actors.stall(each.id, std::chrono::milliseconds{time.get<std::int64_t>()}))
       return {{"name", name}, {"id", each.id}};
   throw api_refusal{404, "there is no actor '" + name.get<std::string>() + "'"};
 }

@@ -46,7 +46,10 @@ public:
   bounded_queue(std::size_t threads, std::size_t most, bool waits)
       : most_threads_{threads}, most_{most}, waits_{waits} {}
 
-  void enqueue(std::function<void()> serve) override {
+  /// Nothing in httplib 0.11; in 0.18, whether the connection was taken.
+  using taken_result = decltype(std::declval<httplib::TaskQueue&>().enqueue({}));
+
+  taken_result enqueue(std::function<void()> serve) override {
     std::unique_lock lock{mutex_};
     if (waits_)
       room_.wait_for(lock, std::chrono::seconds{1}, [this] { return open_ < most_; });
@@ -55,7 +58,7 @@ public:
       too_many = true;
       serve();
       too_many = false;
-      return;
+      return static_cast<taken_result>(true);
     }
     ++open_;
     jobs_.push_back(std::move(serve));
@@ -67,6 +70,7 @@ public:
     } else {
       work_.notify_one();
     }
+    return static_cast<taken_result>(true);
   }
   void shutdown() override {
     {
@@ -415,6 +419,16 @@ bool bounded_server::process_and_close_socket(socket_t sock) {
 bool bounded_server::serve(api_socket& connection) {
   deadline_stream stream{connection, limits_};
   std::string user;
+  const auto process = [&](bool is_last, bool& closed, const auto& prepare) {
+    if constexpr (requires { this->process_request(stream, is_last, closed, prepare); }) {
+      return this->process_request(stream, is_last, closed, prepare);
+    } else { // httplib 0.18 no longer asks the stream for the client's address
+      std::string address;
+      int port = 0;
+      stream.get_remote_ip_and_port(address, port);
+      return this->process_request(stream, address, port, {}, 0, is_last, closed, prepare);
+    }
+  };
   for (std::size_t left = limits_.max_requests_per_connection; left > 0; --left) {
     {
       const std::lock_guard lock{mutex_};
@@ -432,7 +446,7 @@ bool bounded_server::serve(api_socket& connection) {
       return true;
     std::optional<std::size_t> body;
     bool closed = false;
-    const bool answered = process_request(stream, left == 1, closed, [&](httplib::Request& request) {
+    const bool answered = process(left == 1, closed, [&](httplib::Request& request) {
       ignore_unbounded_wishes(request);
       // Only where it is logged: looking a user up may ask a directory service.
       if (request.remote_addr.empty() && request.method == "POST")
