@@ -1,7 +1,14 @@
-cmake_minimum_required(VERSION 3.25)
-project(glocal VERSION 0.1.0 LANGUAGES C CXX) # C: the probes of CapnProto and find modules want it
+cmake_minimum_required(VERSION 4.4)
+project(glocal VERSION 0.2.0 LANGUAGES C CXX) # C: the probes of CapnProto and find modules want it
 
-set(CMAKE_CXX_STANDARD 20)
+if(NOT CMAKE_CXX_COMPILER_ID STREQUAL GNU OR CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)
+  message(FATAL_ERROR "glocal needs GCC 16 or later, and ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_ID} "
+                      "${CMAKE_CXX_COMPILER_VERSION}. Put it first on the PATH or name it in CXX, and delete ${CMAKE_BINARY_DIR}.")
+endif()
+
+set(CMAKE_C_STANDARD 23)
+set(CMAKE_CXX_STANDARD 23)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF) # there are none, and a scanned file is left out of unity builds
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)

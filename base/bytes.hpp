@@ -27,25 +27,12 @@ template <class Int>
 
 template <class Int>
 [[nodiscard]] inline Int load_be(const std::byte* at) noexcept {
-  const auto raw = load_native<Int>(at);
-  if constexpr (sizeof(Int) == 2)
-    return static_cast<Int>(__builtin_bswap16(raw));
-  else if constexpr (sizeof(Int) == 4)
-    return static_cast<Int>(__builtin_bswap32(raw));
-  else if constexpr (sizeof(Int) == 8)
-    return static_cast<Int>(__builtin_bswap64(raw));
-  else
-    return raw;
+  return std::byteswap(load_native<Int>(at));
 }
 
 template <class Int>
 inline void store_be(std::byte* at, Int value) noexcept {
-  if constexpr (sizeof(Int) == 2)
-    value = static_cast<Int>(__builtin_bswap16(value));
-  else if constexpr (sizeof(Int) == 4)
-    value = static_cast<Int>(__builtin_bswap32(value));
-  else if constexpr (sizeof(Int) == 8)
-    value = static_cast<Int>(__builtin_bswap64(value));
+  value = std::byteswap(value);
   std::memcpy(at, &value, sizeof value);
 }
 

@@ -21,7 +21,8 @@ public:
   interned() noexcept = default;
   /// Cost: a lock and a search. Throws std::length_error when it would be one too many.
   template <std::convertible_to<std::string_view> Text>
-  requires(!std::same_as<Text, interned>) interned(const Text& text) : text_{keep(text)} {}
+    requires(!std::same_as<Text, interned>)
+  interned(const Text& text) : text_{keep(text)} {}
 
   /// Only if it is kept already: for what strangers say, who could fill the memory else.
   [[nodiscard]] static std::optional<interned> find(std::string_view text);
@@ -38,7 +39,8 @@ public:
   }
   /// Without keeping `other`.
   template <std::convertible_to<std::string_view> Text>
-  requires(!std::same_as<Text, interned>) bool operator==(const Text& other) const noexcept {
+    requires(!std::same_as<Text, interned>)
+  bool operator==(const Text& other) const noexcept {
     return std::string_view{text()} == std::string_view{other};
   }
 

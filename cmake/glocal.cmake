@@ -25,10 +25,10 @@ add_compile_options(-fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
 
 # -g1 in release: line numbers for perf and backtraces at a third of -g's link time.
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1 -DNDEBUG")
-set(CMAKE_CXX_FLAGS_DEBUG "-O1 -g1 -fno-omit-frame-pointer")
+set(CMAKE_CXX_FLAGS_DEBUG "-O1 -g1 -fno-omit-frame-pointer -D_GLIBCXX_ASSERTIONS")
 # The floor of every machine we run on; wider code is dispatched at run time.
 add_compile_options(-march=x86-64-v2)
-# GCC 12 gathers two neighbouring numbers in a vector to store them at once. That takes more instructions than it saves, and
+# GCC gathers two neighbouring numbers in a vector to store them at once. That takes more instructions than it saves, and
 # a sum kept so in memory waits for the store before it (the switch: 3 % slower).
 add_compile_options(-fno-tree-slp-vectorize)
 # mold links a program of this tree in a fraction of a second; GNU ld takes several.
@@ -49,9 +49,11 @@ endif()
 
 add_library(glocal_flags INTERFACE)
 target_compile_options(glocal_flags INTERFACE -Wall -Wextra -Werror -Wnon-virtual-dtor -Woverloaded-virtual)
-# GCC 14 suspects any reference that a call with a temporary argument returns, and the unused alternatives of a moved variant.
-if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13)
-  target_compile_options(glocal_flags INTERFACE -Wno-dangling-reference -Wno-maybe-uninitialized)
+# GCC suspects any reference that a call with a temporary argument returns, and the unused alternatives of a moved variant.
+target_compile_options(glocal_flags INTERFACE -Wno-dangling-reference -Wno-maybe-uninitialized)
+# GCC turns these on with -O2, and refuses a precompiled header that differs in them from a test's -Og.
+if(NOT CMAKE_DISABLE_PRECOMPILE_HEADERS)
+  target_compile_options(glocal_flags INTERFACE -munroll-only-small-loops -mvzeroupper)
 endif()
 target_include_directories(glocal_flags INTERFACE ${CMAKE_SOURCE_DIR})
 
@@ -73,6 +75,12 @@ function(glocal_folder name folder)
   if(arg_CAF)
     target_precompile_headers(${name} REUSE_FROM glocal_caf_pch)
   endif()
+endfunction()
+
+# glocal_install(PROGRAM ...): programs that users get. They find the C++ runtime that is installed with them.
+function(glocal_install)
+  set_target_properties(${ARGN} PROPERTIES INSTALL_RPATH $ORIGIN/../lib/glocal BUILD_WITH_INSTALL_RPATH ON)
+  install(TARGETS ${ARGN})
 endfunction()
 
 # glocal_alone(a.cpp ...): files that are not compiled with others. GCC takes what is included for a header, where no class

@@ -1,5 +1,5 @@
 if(NOT GLOCAL_SANITIZE) # where speed counts
-  # With its generic tuning GCC 12 clears and copies structs of a hundred bytes by string instructions, which take some 30
+  # With its generic tuning GCC clears and copies structs of a hundred bytes by string instructions, which take some 30
   # cycles to begin, on AMD's processors too; for this one it writes the moves out: 4 % of what a new flow costs the switch.
   add_compile_options(-mtune=skylake)
   # What is inlined on a packet's way must not depend on which files happen to be compiled together.

@@ -66,7 +66,14 @@ target_link_libraries(glocal-injector PRIVATE glocal_launcher CURL::libcurl PkgC
 add_dependencies(glocald glocal-injector)
 
 # What users get, by `cmake --install` or in the Debian package.
-install(TARGETS glocal glocald glocal-injector)
+glocal_install(glocal glocald glocal-injector)
+# The runtime of GCC 16 is newer than Debian's. Debian's own C++ libraries then use this copy too, which serves older programs.
+foreach(library libstdc++.so.6 libgcc_s.so.1)
+  execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-file-name=${library} OUTPUT_VARIABLE file
+                  OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+  file(REAL_PATH ${file} file)
+  install(FILES ${file} DESTINATION lib/glocal RENAME ${library})
+endforeach()
 set(configs ${CMAKE_SOURCE_DIR}/configs)
 install(FILES ${configs}/cluster.schema.json ${configs}/fault-plan.schema.json DESTINATION share/glocal)
 install(DIRECTORY ${configs}/grafana DESTINATION share/glocal)

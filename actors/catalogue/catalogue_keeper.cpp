@@ -32,8 +32,8 @@ std::set<std::string> keys_named_by(const stored_catalogue& catalogue) {
 } // namespace
 
 catalogue_keeper::catalogue_keeper(caf::actor_config& config, caf::actor store_client)
-    : observed_actor{config, "catalogue keeper", std::string{catalogue_keeper_name}}, store_{*this,
-                                                                                             std::move(store_client)} {}
+    : observed_actor{config, "catalogue keeper", std::string{catalogue_keeper_name}},
+      store_{*this, std::move(store_client)} {}
 
 caf::behavior catalogue_keeper::make_behavior() {
   // A catalogue of 0.1.0 may also appear later, from a snapshot of etcd.

@@ -41,10 +41,8 @@ std::map<std::string, std::string> rows_by_edge(const std::string& vnf_class,
 } // namespace
 
 digest_actor::digest_actor(caf::actor_config& config, digest_settings settings, caf::actor client)
-    : runtime::observed_actor{config, "digests", "store/digests"}, settings_{std::move(settings)}, store_{*this,
-                                                                                                          std::move(
-                                                                                                              client)} {
-}
+    : runtime::observed_actor{config, "digests", "store/digests"}, settings_{std::move(settings)},
+      store_{*this, std::move(client)} {}
 
 caf::behavior digest_actor::make_behavior() {
   watch(store::table::digests, &digest_actor::on_digest);

@@ -45,8 +45,8 @@ bool has_locators(const mapping_record& record) {
 } // namespace
 
 map_cache::map_cache(map_cache_settings settings)
-    : settings_{std::move(settings)}, sites_{settings_.sites},
-      next_nonce_{settings_.first_nonce}, random_{settings_.seed} {}
+    : settings_{std::move(settings)}, sites_{settings_.sites}, next_nonce_{settings_.first_nonce},
+      random_{settings_.seed} {}
 
 std::size_t map_cache::size() const noexcept {
   return static_cast<std::size_t>(

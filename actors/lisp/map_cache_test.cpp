@@ -228,9 +228,8 @@ TEST_CASE("what another system says is believed only as far as it was delegated,
     lab it;
     it.registered("203.0.113.0/25", "10.0.3.2");
     (void)it.find("203.0.113.7");
-    CHECK(it.after([&](auto& out) {
-      it.cache.delegate({0, prefix("203.0.113.0/24")}, std::nullopt, out);
-    }) == lines{"203.0.113.0/25 gone"});
+    CHECK(it.after([&](auto& out) { it.cache.delegate({0, prefix("203.0.113.0/24")}, std::nullopt, out); }) ==
+          lines{"203.0.113.0/25 gone"});
     CHECK(it.find("203.0.113.7") == lines{"no 203.0.113.7/32"});
   }
 }

@@ -16,8 +16,7 @@ TEST_CASE("a Map-Notify is repeated until it is acknowledged, replaced or out of
   effects out;
   notifies.send({&modern, 7, record.eid, {}, subscriber_notify(modern, xtr, {}, 7, record).value()}, {}, out);
   const auto repeat_at = [&](std::chrono::milliseconds since, bool is_replaced = false) {
-    notifies.repeat(
-        time_point{since}, [&](const auto&, auto) { return is_replaced; }, out);
+    notifies.repeat(time_point{since}, [&](const auto&, auto) { return is_replaced; }, out);
     return out.datagrams.size();
   };
   const auto acknowledge = [&](std::uint64_t nonce, std::string_view secret) {

@@ -17,8 +17,8 @@ public:
   publisher(std::string node, const site_table& sites, const mapping_database& database, const mapping_answers& answers,
             subscription_table& subscriptions, notify_retransmitter& notifies, store_tokens& tokens,
             map_server_counters& counters)
-      : node_{std::move(node)}, sites_{sites}, database_{database}, answers_{answers},
-        subscriptions_{subscriptions}, notifies_{notifies}, counters_{counters}, pending_{tokens} {}
+      : node_{std::move(node)}, sites_{sites}, database_{database}, answers_{answers}, subscriptions_{subscriptions},
+        notifies_{notifies}, counters_{counters}, pending_{tokens} {}
 
   void mapping_changed(const instance_prefix& changed, effects& out);
   /// Tells one subscriber of prefixes that it has missed, and of its other news.

@@ -10,10 +10,8 @@ namespace glocal::lisp {
 class source_limits {
 public:
   source_limits(const rate_limits& rates, std::uint64_t seed)
-      : rates_{rates}, seed_{seed}, messages_{rates.per_source, rates.per_source, seed}, requests_{rates.per_eid,
-                                                                                                   rates.per_eid *
-                                                                                                       per_eid_burst,
-                                                                                                   seed + 1} {}
+      : rates_{rates}, seed_{seed}, messages_{rates.per_source, rates.per_source, seed},
+        requests_{rates.per_eid, rates.per_eid * per_eid_burst, seed + 1} {}
 
   /// Whether one more message of any kind may pass.
   [[nodiscard]] bool allow_message(const ip_address& source, rate_limiter::time_point now) noexcept {

@@ -15,9 +15,8 @@ public:
   subscription_handshake(const map_server_settings& settings, const site_table& sites, const mapping_answers& answers,
                          subscription_table& subscriptions, publisher& news, store_tokens& tokens,
                          map_server_counters& counters)
-      : settings_{settings}, sites_{sites}, answers_{answers}, subscriptions_{subscriptions},
-        publisher_{news}, counters_{counters}, pending_{tokens}, claims_{settings.notify_pause, settings.notify_tries} {
-  }
+      : settings_{settings}, sites_{sites}, answers_{answers}, subscriptions_{subscriptions}, publisher_{news},
+        counters_{counters}, pending_{tokens}, claims_{settings.notify_pause, settings.notify_tries} {}
 
   /// For a record of `message` that asks to be notified. @param identity the message's.
   /// @return false when the sender is nobody we could tell anything: it gets a Map-Reply then.

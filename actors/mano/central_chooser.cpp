@@ -10,10 +10,9 @@ central_chooser::central_chooser(caf::actor_config& config, service_module_setti
     : runtime::observed_actor{config, "central chooser",
                               std::string{model::central_decider_name} + '/' + settings.service.name + '/' +
                                   settings.edge},
-      settings_{std::move(settings)}, store_{*this, std::move(store_client)}, chooser_{settings_.service.policy,
-                                                                                       settings_.service.chain,
-                                                                                       settings_.edge, settings_.seed,
-                                                                                       settings_.service.branches} {}
+      settings_{std::move(settings)}, store_{*this, std::move(store_client)},
+      chooser_{settings_.service.policy, settings_.service.chain, settings_.edge, settings_.seed,
+               settings_.service.branches} {}
 
 caf::behavior central_chooser::make_behavior() {
   candidates_.start();

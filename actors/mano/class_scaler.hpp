@@ -15,8 +15,8 @@ public:
   class_scaler(const std::set<std::string>& reserved, const class_table& classes, const instance_reports& reports,
                const edge_presence& edges, instance_table& instances, const instance_assessor& assessor,
                instance_writer& writer)
-      : reserved_{reserved}, classes_{classes}, reports_{reports}, edges_{edges},
-        instances_{instances}, assessor_{assessor}, writer_{writer} {}
+      : reserved_{reserved}, classes_{classes}, reports_{reports}, edges_{edges}, instances_{instances},
+        assessor_{assessor}, writer_{writer} {}
 
   /// How many instances the edges ask for; the class's scale bounds it.
   void want(const std::string& vnf_class, std::uint32_t instances) { wanted_[vnf_class] = instances; }

@@ -18,8 +18,8 @@ class instance_assessor {
 public:
   instance_assessor(const actors::mano_settings& settings, const class_table& classes, const instance_reports& reports,
                     const edge_presence& edges, const actors::path_crossings& crossings, time_source now)
-      : settings_{settings}, classes_{classes}, reports_{reports}, edges_{edges}, crossings_{crossings}, now_{std::move(
-                                                                                                             now)} {}
+      : settings_{settings}, classes_{classes}, reports_{reports}, edges_{edges}, crossings_{crossings},
+        now_{std::move(now)} {}
 
   /// Begins a look. It groups the instances of those classes that have one which may need a step, and with `scales`
   /// also of the classes that scale or rewrite. The groups are valid until an instance is erased.

@@ -17,8 +17,8 @@ public:
                    instance_table& instances, const instance_assessor& assessor, instance_writer& writer,
                    edge_commands& commands, flow_census& census, time_source now, error_sink note_error)
       : classes_{classes}, reports_{reports}, edges_{edges}, instances_{instances}, assessor_{assessor},
-        writer_{writer}, commands_{commands}, census_{census}, now_{std::move(now)}, note_error_{
-                                                                                         std::move(note_error)} {}
+        writer_{writer}, commands_{commands}, census_{census}, now_{std::move(now)},
+        note_error_{std::move(note_error)} {}
 
   /// Begins its next step, if it needs one and is neither busy nor put off.
   /// REQUIRES: the assessor's look has grouped its class.

@@ -30,11 +30,11 @@ bool is_change(const watch_event& event) {
 mano_actor::mano_actor(caf::actor_config& config, mano_settings settings, runtime::transport transport,
                        caf::actor store_client)
     : runtime::observed_actor{config, "mano", "mano"}, settings_{std::move(settings)}, transport_{std::move(transport)},
-      store_{*this, std::move(store_client)}, election_{*this,
-                                                        store_,
-                                                        {std::string{model::keys::active_mano}, transport_.node,
-                                                         settings_.lease, settings_.lease_ttl},
-                                                        [this] { follow_election(); }} {}
+      store_{*this, std::move(store_client)},
+      election_{*this,
+                store_,
+                {std::string{model::keys::active_mano}, transport_.node, settings_.lease, settings_.lease_ttl},
+                [this] { follow_election(); }} {}
 
 caf::behavior mano_actor::make_behavior() {
   runtime::subscribe_peers(this, transport_);

@@ -16,9 +16,8 @@ constexpr std::size_t noise_size = 4096;
 chain_planner::chain_planner(policy::settings settings, std::vector<std::string> classes, const std::string& edge,
                              std::uint64_t seed)
     : settings_{std::move(settings)}, classes_{std::move(classes)}, random_{seed}, pricing_{make_pricing(settings_)},
-      price_{pricing_->links()}, edge_{delays_.number(edge)}, edge_name_{edge},
-      layers_(classes_.size()), cache_{settings_.reuse == similarity::none ? std::chrono::milliseconds{0}
-                                                                           : settings_.reuse_for},
+      price_{pricing_->links()}, edge_{delays_.number(edge)}, edge_name_{edge}, layers_(classes_.size()),
+      cache_{settings_.reuse == similarity::none ? std::chrono::milliseconds{0} : settings_.reuse_for},
       costs_(classes_.size()), factors_(pricing_->spread() > 0 ? classes_.size() : 0),
       links_(price_.free() ? 0 : classes_.size() - 1), noise_(pricing_->spread() > 0 ? noise_size : 0) {
   for (auto& number : noise_)

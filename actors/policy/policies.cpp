@@ -159,9 +159,8 @@ class combined final : public priced {
 public:
   std::unique_ptr<pricing> clone() const override { return std::make_unique<combined>(*this); }
   explicit combined(const settings& settings)
-      : priced{settings}, service_us_{static_cast<float>(settings.service_us)}, per_us_{static_cast<float>(
-                                                                                            settings.latency_weight) /
-                                                                                        us_per_ms},
+      : priced{settings}, service_us_{static_cast<float>(settings.service_us)},
+        per_us_{static_cast<float>(settings.latency_weight) / us_per_ms},
         per_load_{static_cast<float>(settings.load_weight)}, per_change_{static_cast<float>(settings.locality_weight)} {
   }
 

@@ -25,7 +25,7 @@ expected<std::string, file_problem> read_small_file(const std::filesystem::path&
                                                    : "the node's user must be able to read it"}};
   std::string text;
   file_problem wrong{file, {}, {}};
-  struct stat about {};
+  struct stat about{};
   ::fstat(fd, &about);
   // As PostgreSQL and ssh have it: a secret is its owner's; of root's files a group may have been given the use.
   const auto forbidden = about.st_uid == 0 && ::geteuid() != 0 ? 0037u : 0077u;

@@ -13,7 +13,7 @@ descriptor take_shared_turn(const std::filesystem::path& file, int turns) {
   // Not F_OFD_SETLKW: that waits for one byte, whose holder may stand still while the others are free.
   for (;; std::this_thread::sleep_for(std::chrono::milliseconds{200}))
     for (int turn = 0; turn < turns; ++turn) {
-      struct flock byte {};
+      struct flock byte{};
       byte.l_type = F_WRLCK;
       byte.l_start = turn;
       byte.l_len = 1;

@@ -48,9 +48,8 @@ class observed_player : public runtime::observed_actor {
 public:
   observed_player(caf::actor_config& cfg, caf::actor* other, std::uint64_t rounds, std::uint64_t* sink,
                   std::atomic<bool>* over)
-      : runtime::observed_actor{cfg, "player", "player"}, make_{[=, this] {
-          return player(this, other, rounds, sink, over);
-        }} {}
+      : runtime::observed_actor{cfg, "player", "player"},
+        make_{[=, this] { return player(this, other, rounds, sink, over); }} {}
   caf::behavior make_behavior() override { return make_(); }
 
 private:

@@ -46,7 +46,7 @@ def cable_lab(machines: Machines, file: ClusterFile, row: Row, offloads: bool = 
 def tag_subscriber(machines: Machines) -> None:
     """The subscriber's frames get two tags. That takes no VLAN devices, which some kernels lack."""
     program = machines.directory / "tags.o"
-    subprocess.run(["clang", "-target", "bpf", "-O2", f"-DOUTER_VLAN={OUTER_VLAN}", f"-DINNER_VLAN={INNER_VLAN}", "-idirafter",
+    subprocess.run(["clang-22", "-target", "bpf", "-O2", f"-DOUTER_VLAN={OUTER_VLAN}", f"-DINNER_VLAN={INNER_VLAN}", "-idirafter",
                     "/usr/include/x86_64-linux-gnu", "-c", Path(__file__).with_name("tags.bpf.c"), "-o", program], check=True)
     machines.ip("sub-edge", f"link set {HOSTS} mtu 1508")
     machines.ip("subscriber", "link set eth0 mtu 1508", "route change default via 10.1.0.1 mtu 1500")

@@ -20,7 +20,7 @@ constexpr std::uint32_t least_prefixes = 4;
 /// How the networks of a list's sources or destinations divide, bit by bit.
 class network_tree {
 public:
-  network_tree(std::span<const rule> list, std::optional<ip_prefix> rule_match::*field, std::uint64_t seed)
+  network_tree(std::span<const rule> list, std::optional<ip_prefix> rule_match::* field, std::uint64_t seed)
       : seed_{seed} {
     std::vector<ip_prefix> all;
     for (const auto& one : list)
@@ -151,7 +151,7 @@ std::uint64_t key_of(const rule_match& of) {
 /// deep.
 class even_networks {
 public:
-  even_networks(std::span<rule> rules, std::optional<ip_prefix> rule_match::*field, unsigned most_nested,
+  even_networks(std::span<rule> rules, std::optional<ip_prefix> rule_match::* field, unsigned most_nested,
                 random_source& random)
       : rules_{rules}, field_{field}, most_nested_{most_nested}, random_{random} {}
 
@@ -180,7 +180,7 @@ private:
   [[nodiscard]] unsigned length_of(std::uint32_t at) const { return (rules_[at].match.*field_)->length; }
 
   std::span<rule> rules_;
-  std::optional<ip_prefix> rule_match::*field_;
+  std::optional<ip_prefix> rule_match::* field_;
   unsigned most_nested_;
   random_source& random_;
 };

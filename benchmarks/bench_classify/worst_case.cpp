@@ -17,7 +17,7 @@ struct tried {
 
 /// Some fields of `other` in `packet`.
 void exchange(packet_fields& packet, const packet_fields& other, std::uint64_t which) {
-  const auto take = [&](unsigned bit, auto packet_fields::*field) {
+  const auto take = [&](unsigned bit, auto packet_fields::* field) {
     if ((which >> bit & 1) != 0)
       packet.*field = other.*field;
   };

@@ -148,10 +148,7 @@ int main(int argc, char** argv) {
       ->delimiter(',')
       ->check(CLI::IsMember({"null", "durable", "central", "short", "ending", "exported"}));
   app.add_flag_callback(
-         "--central",
-         [&] {
-           given.only = {"durable", "central"};
-         },
+         "--central", [&] { given.only = {"durable", "central"}; },
          "Local decisions beside central ones: --only durable,central")
       ->excludes("--only");
   app.add_option("--seconds", given.seconds, "Of each load, at most")

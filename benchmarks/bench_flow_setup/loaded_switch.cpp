@@ -312,8 +312,8 @@ switch_config loaded_switch::unbounded_tables(std::size_t flows) {
 loaded_switch::loaded_switch(const switch_config& tables, std::size_t flows, std::function<void()> wake_agent,
                              const std::shared_ptr<realtime_threads>& realtime)
     : channel_{lcore_channel::sizes::for_holds(most_under_way), std::move(wake_agent), [this] { loop_->wake(); }},
-      loop_{std::make_unique<loop>(tables, flows, channel_)}, thread_{
-                                                                  [this, realtime] { loop_->run(realtime.get()); }} {}
+      loop_{std::make_unique<loop>(tables, flows, channel_)},
+      thread_{[this, realtime] { loop_->run(realtime.get()); }} {}
 
 loaded_switch::~loaded_switch() {
   loop_->stop();

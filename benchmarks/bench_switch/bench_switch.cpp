@@ -228,7 +228,7 @@ void print(const row& of) {
 bool write_svg(const std::string& file, const std::vector<row>& rows) {
   bench::panel by_rules{"64-byte packets of 200,000 flows and more", "rules", "packets/s", {}};
   bench::panel by_size{"1,000 rules, 200,000 flows", "bytes of a packet", "bits/s", {}};
-  const auto draw = [&](const char* name, const char* colour, double row::*mpps) {
+  const auto draw = [&](const char* name, const char* colour, double row::* mpps) {
     std::map<std::size_t, double> rates, bits;
     for (const auto& each : rows) {
       if (each.what.leg != step::local)

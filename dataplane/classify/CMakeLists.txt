@@ -6,9 +6,7 @@ glocal_library(glocal_classify
   LINKS glocal_wire)
 # Chosen at run time by lookup_kernel.cpp; all else is compiled for the floor (cmake/glocal.cmake).
 set_source_files_properties(kernel_avx2.cpp PROPERTIES COMPILE_OPTIONS "-mavx2;-mbmi2")
-# GCC 12 takes what its own header of AVX-512 leaves undefined for a mistake of ours when sanitizers are on.
-set_source_files_properties(kernel_avx512.cpp PROPERTIES
-  COMPILE_OPTIONS "-mavx512f;-mavx512bw;-mavx512vl;-mavx2;-mbmi2;-Wno-uninitialized")
+set_source_files_properties(kernel_avx512.cpp PROPERTIES COMPILE_OPTIONS "-mavx512f;-mavx512bw;-mavx512vl;-mavx2;-mbmi2")
 
 glocal_test(classify_test
   THREADS "[threads]" GROUPS "#classifier_test" "#rule_table_test" SECONDS 50

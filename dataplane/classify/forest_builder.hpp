@@ -61,8 +61,8 @@ public:
 
   forest_builder(slot_arena<Words>& arena, const template_table<Words>& templates, shape_table<Words>& shapes,
                  const forest_options& options, shared_leaves* shared, std::stop_token calls_off = {})
-      : arena_{arena}, templates_{templates}, shapes_{shapes}, options_{options}, shared_{shared}, calls_off_{std::move(
-                                                                                                       calls_off)} {}
+      : arena_{arena}, templates_{templates}, shapes_{shapes}, options_{options}, shared_{shared},
+        calls_off_{std::move(calls_off)} {}
 
   /// REQUIRES: rules[order[i]] are in rank order. On an error the slots taken are lost to the arena.
   [[nodiscard]] expected<subtree, forest_error> build(std::span<const packed_words<Words>> rules,

@@ -8,8 +8,6 @@
 #include <algorithm>
 #include <utility>
 
-// g++ 12 takes its own undefined operands in this header for uninitialised variables (GCC bug 105593).
-#pragma GCC diagnostic ignored "-Wmaybe-uninitialized"
 #include <immintrin.h>
 
 namespace glocal::dataplane {
@@ -57,8 +55,8 @@ void prefetch_all(bool is_cached, const std::byte* arena, __m512i offsets) noexc
 class eight_leaves {
 public:
   explicit eight_leaves(const burst<4>& of) noexcept
-      : arena_{of.arena},
-        templates_{of.templates}, keys_{reinterpret_cast<const std::byte*>(of.keys)}, live_{all(1ULL << of.live_bit)} {}
+      : arena_{of.arena}, templates_{of.templates}, keys_{reinterpret_cast<const std::byte*>(of.keys)},
+        live_{all(1ULL << of.live_bit)} {}
 
   struct outcome {
     __m512i rank, second_payload;
@@ -101,9 +99,7 @@ private:
     __m512i differs, payloads;
   };
 
-  static __m512i offset_of(__m512i items) noexcept {
-    return _mm512_mul_epu32(items, all(sizeof(packed_v4)));
-  }
+  static __m512i offset_of(__m512i items) noexcept { return _mm512_mul_epu32(items, all(sizeof(packed_v4))); }
   static __mmask8 has_more_than(__m512i items, std::uint64_t rules) noexcept {
     return _mm512_cmpgt_epu64_mask(items & all(info_bits), all(rules << entry::info_shift));
   }

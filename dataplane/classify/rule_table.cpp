@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <thread>
+#include <utility>
 
 namespace glocal::dataplane {
 namespace {
@@ -56,10 +57,9 @@ expected<std::unique_ptr<rule_table>, build_error> rule_table::make(std::span<co
 }
 
 rule_table::rule_table(std::shared_ptr<forest_classifier> forest)
-    : forest_{std::move(forest)}, edit_v4_{forest_->v4_, forest_->outcomes(), forest_->exact_,
-                                           [this](std::uint32_t visits) {
-                                             make_room(forest_->v4_.max_visits, visits);
-                                           }},
+    : forest_{std::move(forest)},
+      edit_v4_{forest_->v4_, forest_->outcomes(), forest_->exact_,
+               [this](std::uint32_t visits) { make_room(forest_->v4_.max_visits, visits); }},
       edit_v6_{forest_->v6_, forest_->outcomes(), forest_->exact_,
                [this](std::uint32_t visits) { make_room(forest_->v6_.max_visits, visits); }},
       size_{forest_->rules_}, next_id_{static_cast<rule_id>(forest_->rules_)} {}

@@ -7,6 +7,7 @@
 #include <cstdlib>
 #include <map>
 #include <thread>
+#include <utility>
 
 using namespace glocal;
 using namespace glocal::dataplane;

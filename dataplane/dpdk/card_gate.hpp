@@ -15,9 +15,8 @@ public:
   public:
     /// @param gate null for a device that has none, which may always be used.
     explicit pass(card_gate* gate) noexcept
-        : is_refused_{gate != nullptr && gate->is_taken_.test_and_set(std::memory_order_acquire)}, held_{is_refused_
-                                                                                                             ? nullptr
-                                                                                                             : gate} {}
+        : is_refused_{gate != nullptr && gate->is_taken_.test_and_set(std::memory_order_acquire)},
+          held_{is_refused_ ? nullptr : gate} {}
     ~pass() {
       if (held_ != nullptr)
         held_->open();

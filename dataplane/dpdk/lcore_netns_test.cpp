@@ -305,10 +305,8 @@ TEST_CASE("an af_packet port answers ARP and ping, again after it was unplugged,
     submit_eventually(*edge, add_port{gateway(3, "af_packet:edge0")});
     shell("ip neigh flush dev host0");
     ping_often("veth");
-    check_reaches(
-        *edge, [](const counters& all) -> auto& { return all.ports[3].rx_packets; }, 51);
-    check_reaches(
-        *edge, [](const counters& all) -> auto& { return all.ports[3].tx_packets; }, 51);
+    check_reaches(*edge, [](const counters& all) -> auto& { return all.ports[3].rx_packets; }, 51);
+    check_reaches(*edge, [](const counters& all) -> auto& { return all.ports[3].tx_packets; }, 51);
     REQUIRE(edge->submit(remove_port{3}).has_value());
   }
   shell("ip link show edge0 > /dev/null && ip link del edge0");
@@ -365,8 +363,7 @@ TEST_CASE("two lcores share a port with one queue: each has its flows, and both 
                     })
                     .empty());
   }
-  check_reaches(
-      *edge, [](const counters& all) -> auto& { return all.ports[0].tx_packets; }, 32);
+  check_reaches(*edge, [](const counters& all) -> auto& { return all.ports[0].tx_packets; }, 32);
   CHECK(edge->activity(0).rounds.value() > 0);
   CHECK(edge->activity(1).rounds.value() > 0);
   shell("ip link del edge4");
@@ -473,9 +470,7 @@ TEST_CASE("among many ports that rest each is heard, also while another is flood
   }};
   for (port_id id = 1; id < ports; ++id) {
     wire_end far{("far" + std::to_string(id)).c_str()};
-    const auto heard = [id](const counters& all) -> auto& {
-      return all.ports[id].rx_packets;
-    };
+    const auto heard = [id](const counters& all) -> auto& { return all.ports[id].rx_packets; };
     const auto before = heard(edge->statistics()).value();
     far.send(question);
     check_reaches(*edge, heard, before + 1);
@@ -511,8 +506,7 @@ TEST_CASE("the kernel hears from a port that opens that its gateway has moved") 
   shell("ip neigh add 10.1.0.1 dev host5 lladdr 02:00:00:00:00:66 nud reachable");
   const auto edge = start_lcore();
   submit_eventually(*edge, add_port{gateway(0, "af_packet:edge5")});
-  check_reaches(
-      *edge, [](const counters& all) -> auto& { return all.ports[0].tx_packets; }, 2);
+  check_reaches(*edge, [](const counters& all) -> auto& { return all.ports[0].tx_packets; }, 2);
   CHECK(ping_us("10.1.0.1") > 0);
   shell("ip link del edge5");
 }
@@ -528,8 +522,7 @@ TEST_CASE("what came while the edge was down is counted when it is back, by whic
     const auto edge = start_lcore(1, "/run/edge6.flows");
     submit_eventually(*edge, add_port{gateway(port, "af_packet:edge6")});
     send(5);
-    check_reaches(
-        *edge, [&](const counters& all) -> auto& { return all.ports[port].rx_packets; }, 5);
+    check_reaches(*edge, [&](const counters& all) -> auto& { return all.ports[port].rx_packets; }, 5);
     return edge->statistics().drops[static_cast<std::size_t>(drop_reason::edge_down)].value();
   };
   send(3); // there never was an edge
@@ -554,8 +547,7 @@ TEST_CASE("after a restart each flow is with the lcore that gets its packets, an
   submit_eventually(*edge, set_path{{100, {}}});
   for (std::uint32_t i = 0; i < flows; ++i)
     submit_eventually(*edge, install_flow{.forward = tuple(i), .path = 100});
-  check_reaches(
-      *edge, [](const counters& all) -> auto& { return all.flows_installed; }, flows);
+  check_reaches(*edge, [](const counters& all) -> auto& { return all.flows_installed; }, flows);
   edge.reset();
 
   edge = start_lcore(after, file);
@@ -597,8 +589,7 @@ TEST_CASE("overlay packets have their checksum, also on a device that offers to 
   if (packet_buffer tagged{question}; vlan != 0 && push_vlan(tagged.view, vlan))
     question = tagged.frame();
   core.send(question);
-  check_reaches(
-      *edge, [](const counters& all) -> auto& { return all.ports[1].rx_packets; }, 1);
+  check_reaches(*edge, [](const counters& all) -> auto& { return all.ports[1].rx_packets; }, 1);
   host.send(packet_builder{}.macs(host_mac, edge_mac).ip("10.1.0.9", "203.0.113.9").udp(1, 53).build());
   // With a wrong one it would not be parsed.
   CHECK_FALSE(core.receive([](const parsed_packet& parsed) { return parsed.tuple.destination_port == 4341; }).empty());

@@ -17,6 +17,7 @@
 #include <cstring>
 #include <optional>
 #include <random>
+#include <utility>
 
 namespace glocal::dataplane {
 namespace {

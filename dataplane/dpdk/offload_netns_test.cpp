@@ -568,21 +568,18 @@ TEST_CASE("packets of an offloaded flow that need a decision or fail a check go 
   goes_to_lcore("a fragment", [](const connection& flow, auto out, auto) {
     return input{host, fragment_of(flow.packet(out).payload(bytes(100)).build(), 1, 0, 64)};
   });
-  goes_to_lcore("an expiring TTL", [](const connection& flow, auto out, auto) {
-    return input{host, flow.packet(out).ttl(1).build()};
-  });
+  goes_to_lcore("an expiring TTL",
+                [](const connection& flow, auto out, auto) { return input{host, flow.packet(out).ttl(1).build()}; });
   goes_to_lcore("over the MTU", [](const connection& flow, auto out, auto) {
     return input{host, flow.packet(out).payload(bytes(1501)).build()};
   });
   goes_to_lcore("to another station", [](const connection& flow, auto out, auto) {
     return input{host, flow.packet(out).macs(edge_mac, host_mac).build()};
   });
-  goes_to_lcore("its source at another port", [](const connection& flow, auto out, auto) {
-    return input{out_arm, flow.packet(out).build()};
-  });
-  goes_to_lcore("an overlay packet from a host", [](const connection& flow, auto, auto back) {
-    return input{host, flow.plain(back).frame};
-  });
+  goes_to_lcore("its source at another port",
+                [](const connection& flow, auto out, auto) { return input{out_arm, flow.packet(out).build()}; });
+  goes_to_lcore("an overlay packet from a host",
+                [](const connection& flow, auto, auto back) { return input{host, flow.plain(back).frame}; });
   (void)net.process->lcore.new_drops();
   goes_to_lcore("an unknown RLOC", [](const connection& flow, auto, auto back) {
     return input{under, from_overlay(flow.packet(back).build(), connection::header_at(back.where), "192.0.9.9")};

@@ -68,11 +68,13 @@ public:
   /// it is in its second one, whose line can be sent for meanwhile. What `out` becomes is of no meaning where it is
   /// not.
   [[nodiscard]] static bool look_first(const void* line, const std::uint64_t* key, content& out) noexcept
-      requires(Words == 3) {
+    requires(Words == 3)
+  {
     return compare_both(*static_cast<const bucket*>(line), key, out);
   }
   [[nodiscard]] static bool look_first(const void* line, const key_words<Words>& key, content& out) noexcept
-      requires(Words != 3) {
+    requires(Words != 3)
+  {
     return look_in(*static_cast<const bucket*>(line), key, out);
   }
   /// Sends for all of a bucket: one of IPv6 keys has two lines.
@@ -83,7 +85,8 @@ public:
   /// Whether it is in the first slot on the line, as most keys of a nearly empty table are. By branches:
   /// `out` does not wait for the comparison.
   [[nodiscard]] static bool look_in_front(const void* line, const key_words<Words>& key, content& out) noexcept
-      requires(Words == 3) {
+    requires(Words == 3)
+  {
     const auto* bytes = static_cast<const std::byte*>(line);
     const auto stored = [&](std::size_t i) {
       return load_native<std::uint64_t>(bytes + offsetof(bucket, keys) + bucket::place_of(0, i) * sizeof(word));
@@ -100,7 +103,7 @@ public:
     prefetch((elsewhere | last_key) != 0 ? at.second : at.first);
   }
   [[nodiscard]] bool look_second(const std::uint64_t* key, std::uint64_t hash, content& out) const noexcept
-      requires(Words == 3);
+    requires(Words == 3);
   /// False, and no change, when there is no way to a vacancy. REQUIRES: the key is not there.
   [[nodiscard]] bool insert(const std::uint64_t* key, std::uint64_t hash, content with,
                             const hash_secret& secret) noexcept;
@@ -262,7 +265,8 @@ inline bool cuckoo_table<Words>::compare_both(const bucket& in, const std::uint6
 
 template <std::size_t Words>
 inline bool cuckoo_table<Words>::look_second(const std::uint64_t* key, std::uint64_t hash, content& out) const noexcept
-    requires(Words == 3) {
+  requires(Words == 3)
+{
   const auto at = locate(hash);
   return buckets_[at.first].header.load(std::memory_order_relaxed) >= one_elsewhere &&
          compare_both(buckets_[at.second], key, out);

@@ -14,7 +14,7 @@ namespace glocal::dataplane {
 expected<mapped_file, file_error> mapped_file::open(const std::string& path, std::size_t bytes) {
   mapped_file out;
   out.descriptor_ = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
-  struct stat status {};
+  struct stat status{};
   if (out.descriptor_ < 0 || ::fstat(out.descriptor_, &status) != 0 || !S_ISREG(status.st_mode))
     return unexpected{errno == ENOSPC ? file_error::no_space : file_error::unusable};
   if (::flock(out.descriptor_, LOCK_EX | LOCK_NB) != 0)

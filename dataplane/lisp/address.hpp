@@ -72,7 +72,8 @@ struct address {
   address() = default;
   address(const ip_address& plain) : value{plain} {}
   template <class Kind>
-  requires(!std::is_same_v<std::decay_t<Kind>, address>) address(Kind kind);
+    requires(!std::is_same_v<std::decay_t<Kind>, address>)
+  address(Kind kind);
 
   /// The value if it is a `Kind`, which is named without its box.
   template <class Kind>
@@ -192,7 +193,8 @@ inline constexpr bool is_unboxed_alternative<Kind, std::variant<All...>> = (std:
 } // namespace detail
 
 template <class Kind>
-requires(!std::is_same_v<std::decay_t<Kind>, address>) address::address(Kind kind)
+  requires(!std::is_same_v<std::decay_t<Kind>, address>)
+address::address(Kind kind)
     : value{[&]() -> decltype(value) {
         if constexpr (detail::is_unboxed_alternative<Kind, decltype(value)>)
           return std::move(kind);

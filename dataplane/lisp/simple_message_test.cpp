@@ -63,9 +63,7 @@ TEST_CASE("what is unusual in a Map-Request is left to decode()") {
       {"a mapping of its own", changed([](auto& one) { one.own_mapping.emplace(); })},
       {"two records", changed([](auto& one) { one.records.push_back(one.records[0]); })},
       {"nobody to answer", changed([](auto& one) { one.itr_rlocs = {*parse_ip("0.0.0.0")}; })},
-      {"a name", changed([](auto& one) {
-         one.records[0].eid = {distinguished_name{"host"}, 0};
-       })},
+      {"a name", changed([](auto& one) { one.records[0].eid = {distinguished_name{"host"}, 0}; })},
       {"a byte too many",
        [] {
          auto out = encode(request()).value();

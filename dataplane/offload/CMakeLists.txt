@@ -1,12 +1,12 @@
 pkg_check_modules(LIBBPF REQUIRED IMPORTED_TARGET GLOBAL libbpf)
-find_program(GLOCAL_CLANG NAMES clang clang-14 REQUIRED)
+find_program(GLOCAL_CLANG clang-22 REQUIRED)
 
 # The kernel's program, as the bytes that tc/tc_program.cpp includes. libbpf reads the maps' definitions from what -g adds.
 set(object ${CMAKE_CURRENT_BINARY_DIR}/tc/tc_program.bpf.o)
 set(bytes ${CMAKE_CURRENT_BINARY_DIR}/tc/tc_program.bpf.inc)
 file(MAKE_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/tc)
 add_custom_command(OUTPUT ${bytes} BYPRODUCTS ${object}
-  COMMAND ${GLOCAL_CLANG} -target bpf -O2 -g -Wall -Wextra -Werror -fno-strict-aliasing -ffile-prefix-map=${CMAKE_SOURCE_DIR}=.
+  COMMAND ${GLOCAL_CLANG} -target bpf -std=gnu23 -O2 -g -Wall -Wextra -Werror -fno-strict-aliasing -ffile-prefix-map=${CMAKE_SOURCE_DIR}=.
           -I. -idirafter /usr/include/${CMAKE_LIBRARY_ARCHITECTURE} -c dataplane/offload/tc/tc_program.bpf.c -o ${object}
   COMMAND ${CMAKE_COMMAND} -DFROM=${object} -DTO=${bytes} -P cmake/embed_bytes.cmake
   DEPENDS tc/tc_program.bpf.c tc/tc_maps.h ${CMAKE_SOURCE_DIR}/cmake/embed_bytes.cmake

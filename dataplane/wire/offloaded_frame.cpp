@@ -153,7 +153,7 @@ bool offloaded_frame::copy_whole(packet& out) const noexcept {
   if (!out.set_length(frame_.size()))
     return false;
   if (!frame_.empty())
-    std::memcpy(out.data, frame_.data(), frame_.size()); // g++ 12 makes a loop of ranges::copy: 15 % of an edge's time
+    std::memcpy(out.data, frame_.data(), frame_.size());
   const std::size_t start = request_.checksum_start, offset = request_.checksum_offset;
   // At other offsets it is SCTP's, which is no sum.
   if ((request_.flags & offload_request::needs_checksum) != 0 && start + offset + 2 <= frame_.size() &&

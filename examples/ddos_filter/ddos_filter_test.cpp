@@ -139,7 +139,7 @@ TEST_CASE("a flood's source is cut to its rate, others pass, and the process end
   from.device = "vdev:net_pcap0,rx_pcap=" + capture.string();
   order(border, add_port{from});
 
-  const auto count_when = [&](port_id arm, counter port_counters::*of, std::uint64_t at_least) {
+  const auto count_when = [&](port_id arm, counter port_counters::* of, std::uint64_t at_least) {
     const auto count = [&] { return (border.statistics().ports[arm].*of).value(); };
     const auto until = std::chrono::steady_clock::now() + 20s;
     while (count() < at_least && std::chrono::steady_clock::now() < until)

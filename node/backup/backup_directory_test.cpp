@@ -170,8 +170,8 @@ TEST_CASE("a line that is none is said with its number") {
   where.sum_again();
   const auto reader = backup_reader::open(where.backup());
   REQUIRE(reader);
-  const auto read = reader->read(
-      reader->manifest().slots[0], [](const auto&) { return true; }, [](const auto&) { return true; });
+  const auto read =
+      reader->read(reader->manifest().slots[0], [](const auto&) { return true; }, [](const auto&) { return true; });
   REQUIRE_FALSE(read);
   CHECK_THAT(read.error(), Catch::EndsWith("slot-0000.jsonl:3: not a line of a backup"));
 }

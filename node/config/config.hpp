@@ -169,8 +169,7 @@ struct openflow_config {
   /// Of an Open vSwitch on the edge's machine, which gets the arms that the edge makes; empty: it is none.
   std::string bridge{}, database = "/var/run/openvswitch/db.sock";
   /// The two ends of the link to the software switch: this machine's device, and the switch's port.
-  std::string interface {
-  }, port{};
+  std::string interface{}, port{};
   /// The switch's VXLAN-GPE port; empty: it has none.
   std::string tunnel{};
   /// The most that flows may have there; 0: as many as the switch takes.

@@ -184,7 +184,7 @@ void check_images(const yaml_field& in, const model::vnf_class& out) {
 }
 
 /// The drivers that have a trait, each between two `quote`s: `'netns' or 'process'`.
-std::string drivers_that(bool model::driver_traits::*trait, std::string_view quote = "'") {
+std::string drivers_that(bool model::driver_traits::* trait, std::string_view quote = "'") {
   std::string out;
   for (const auto& driver : model::known_drivers)
     if (driver.*trait)
@@ -196,13 +196,13 @@ std::string drivers_that(bool model::driver_traits::*trait, std::string_view quo
 void check_driver(const yaml_field& in, model::vnf_class& out) {
   using traits = model::driver_traits;
   const auto driver = model::traits_of_driver(out.driver);
-  const auto allow = [&](std::string_view which, bool traits::*trait) {
+  const auto allow = [&](std::string_view which, bool traits::* trait) {
     if (const auto found = in.find(which); found && !(driver.*trait))
       found->error(node::quoted(which) + " is only for driver " + drivers_that(trait) + ", not for " +
                        node::quoted(out.driver),
                    "remove it, or change 'driver'");
   };
-  const auto need = [&](std::string_view which, bool traits::*trait, std::string suggestion) {
+  const auto need = [&](std::string_view which, bool traits::* trait, std::string suggestion) {
     if (driver.*trait && !in.find(which))
       in.error("driver " + node::quoted(out.driver) + " needs " + node::quoted(which), std::move(suggestion));
   };
@@ -534,8 +534,8 @@ syntax<std::uint8_t> protocol() {
 
 /// Reads one value or several into `list`, and writes the one `of_rule`.
 template <class T>
-syntax<written_match> alternatives(const syntax<T>& one, std::vector<T> written_match::*list,
-                                   std::optional<T> dataplane::rule_match::*of_rule) {
+syntax<written_match> alternatives(const syntax<T>& one, std::vector<T> written_match::* list,
+                                   std::optional<T> dataplane::rule_match::* of_rule) {
   auto out = member<written_match>(
       list, non_empty(one_or_list_of(one), "the list is empty", "name some, or remove the key: then all match"));
   out.write = member<written_match>(of_rule, optional_of(one)).write;
@@ -554,8 +554,8 @@ bool is_paired(const std::vector<ip_prefix>& ones, const std::vector<ip_prefix>&
 }
 
 /// Reads into `list`, and writes the one range `of_rule`. REQUIRES: `protocol` is read before.
-syntax<written_match> port_list(std::vector<dataplane::l4_port_range> written_match::*list,
-                                dataplane::l4_port_range dataplane::rule_match::*of_rule) {
+syntax<written_match> port_list(std::vector<dataplane::l4_port_range> written_match::* list,
+                                dataplane::l4_port_range dataplane::rule_match::* of_rule) {
   using range = dataplane::l4_port_range;
   auto port =
       either(range_of_numbers(0, 65'535), text_matching("", "([0-9]{1,5}(-[0-9]{1,5})?|[a-zA-Z][a-zA-Z0-9-]*)"));

@@ -260,7 +260,7 @@ void check_etcd(const yaml_field& in, store_settings& store) {
 
 syntax<store_settings> etcd_keys() {
   using self = etcd_access_config;
-  const auto access = [](std::string self::*which, const syntax<std::string>& how) {
+  const auto access = [](std::string self::* which, const syntax<std::string>& how) {
     return member<store_settings>(&store_settings::etcd_access, member<self>(which, how));
   };
   return mapping<store_settings>(

@@ -41,7 +41,9 @@ private:
 
 /// For messages: in quotes, cut to a readable length, without control characters.
 /// An object, because argument-dependent lookup would prefer std::quoted to a function.
-inline constexpr struct quoter { [[nodiscard]] std::string operator()(std::string_view text) const; } quoted;
+inline constexpr struct quoter {
+  [[nodiscard]] std::string operator()(std::string_view text) const;
+} quoted;
 
 /// `did you mean 'x'?` for the one of `known` that is a slip away from `word`, else `known keys: a, b, c`.
 [[nodiscard]] std::string suggest(std::string_view word, const std::vector<std::string_view>& known,

@@ -102,7 +102,7 @@ struct syntax {
 
 /// The syntax of an `Owner` of which only one member is read and written.
 template <class Owner, class Member, class Base>
-[[nodiscard]] syntax<Owner> member(Member Base::*which, const syntax<Member>& how) {
+[[nodiscard]] syntax<Owner> member(Member Base::* which, const syntax<Member>& how) {
   return {how.description, [which, read = how.read](const yaml_field& in, Owner& out) { read(in, out.*which); },
           [which, write = how.write](const Owner& from) { return write(from.*which); }};
 }
@@ -112,7 +112,7 @@ template <class Owner>
 class key {
 public:
   template <class Member, class Base>
-  key(std::string_view name, Member Base::*which, const syntax<Member>& how, std::string help, presence need = {})
+  key(std::string_view name, Member Base::* which, const syntax<Member>& how, std::string help, presence need = {})
       : key{name, member<Owner>(which, how), std::move(help), std::move(need)} {}
 
   /// A key that sets several members, or whose meaning depends on others.

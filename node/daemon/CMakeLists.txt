@@ -6,7 +6,5 @@ endforeach()
 
 glocal_test(daemon_test CAF FOLDERS . ../http ../telemetry ../api LINKS glocal_daemon glocal_launcher)
 target_compile_definitions(daemon_test PRIVATE GLOCAL_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
-# GCC 12 sees values as uninitialised that are not, inside <regex> and std::optional.
-target_compile_options(daemon_test PRIVATE -Wno-maybe-uninitialized)
 
 glocal_fuzzer(etcd_command_fuzz SOURCES etcd_command_fuzz.cpp LINKS glocal_daemon)

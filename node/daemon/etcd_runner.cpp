@@ -47,8 +47,8 @@ expected<void, std::string> write_private(const fs::path& file, const std::strin
 } // namespace
 
 etcd_runner::etcd_runner(store::managed_etcd etcd, const store::node_name& node, const fs::path& root)
-    : etcd_{std::move(etcd)}, self_{etcd_.member_at(node)}, files_{root, etcd_.id}, prober_{probe_settings(etcd_, node,
-                                                                                                           files_)} {}
+    : etcd_{std::move(etcd)}, self_{etcd_.member_at(node)}, files_{root, etcd_.id},
+      prober_{probe_settings(etcd_, node, files_)} {}
 
 actors::etcd_health etcd_runner::step(bool is_candidate, clock::time_point now) {
   if (!has_files_ && now >= next_start_) {

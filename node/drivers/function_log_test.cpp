@@ -30,7 +30,7 @@ TEST_CASE_METHOD(scratch_log, "the last output is that of the last step, on one 
 TEST_CASE_METHOD(scratch_log, "a log that has grown gives its space back, and keeps its end") {
   write(std::string(20 * kept_log_bytes, 'x') + "the end");
   trim_log(path);
-  struct stat status {};
+  struct stat status{};
   REQUIRE(::stat(path.c_str(), &status) == 0);
   CHECK(static_cast<std::size_t>(status.st_blocks) * S_BLKSIZE <= 2 * kept_log_bytes);
   CHECK(read_log(path) == std::string(kept_log_bytes - 7, 'x') + "the end");

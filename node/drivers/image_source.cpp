@@ -30,7 +30,7 @@ constexpr std::size_t most_blobs = 4096, block_bytes = std::size_t{64} << 10;
 constexpr std::chrono::minutes listing_time{1};
 
 unexpected<image_problem> problem_with(const fs::path& file, const std::string& what, bool is_missing = false) {
-  return {{file.string() + ": " + what, is_missing}};
+  return unexpected{image_problem{file.string() + ": " + what, is_missing}};
 }
 
 unexpected<image_problem> failure_at(const fs::path& file, int code = errno) {
@@ -46,7 +46,7 @@ struct public_file {
 /// What is judged is the file that was opened, whatever becomes of its name meanwhile.
 expected<public_file, image_problem> open_public(const fs::path& path, const file_rules& rules) {
   const descriptor place{::open(path.c_str(), O_PATH | O_CLOEXEC)};
-  struct stat status {};
+  struct stat status{};
   if (!place || ::fstat(place.get(), &status) != 0)
     return failure_at(path);
   const auto own_name = "/proc/self/fd/" + std::to_string(place.get());
@@ -64,7 +64,7 @@ expected<public_file, image_problem> open_public(const fs::path& path, const fil
 
 /// The store may be on the same disk.
 bool has_room_for(const public_file& file, const fs::path& copy) {
-  struct stat status {};
+  struct stat status{};
   std::error_code unknown;
   return ::fstat(file.content.get(), &status) == 0 && static_cast<std::uint64_t>(status.st_blocks) * S_BLKSIZE <=
                                                           fs::space(copy.parent_path(), unknown).available / 2;

@@ -38,12 +38,12 @@ unshare --user --net sh -c 'echo $$; exec sleep 60 >/dev/null 2>&1' | {
 
 /// The failure of a system call, with the reason that errno has now.
 unexpected<std::string> namespace_error(const char* operation, const std::string& name, int code = errno) {
-  return {"cannot " + std::string{operation} + " network namespace " + name + ": " +
-          std::generic_category().message(code)};
+  return unexpected{"cannot " + std::string{operation} + " network namespace " + name + ": " +
+                    std::generic_category().message(code)};
 }
 
 std::optional<namespace_identity> identify_file(const std::string& path) {
-  struct stat what {};
+  struct stat what{};
   if (::stat(path.c_str(), &what) != 0)
     return std::nullopt;
   return namespace_identity{what.st_dev, what.st_ino};
@@ -51,7 +51,7 @@ std::optional<namespace_identity> identify_file(const std::string& path) {
 
 /// Root's group would open much else besides.
 std::string group_map_for(const std::string& device) {
-  struct stat what {};
+  struct stat what{};
   if (::stat(device.c_str(), &what) != 0 || what.st_gid == 0)
     return {};
   return "\n" + std::to_string(device_group) + " " + std::to_string(what.st_gid) + " 1";

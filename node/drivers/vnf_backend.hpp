@@ -164,7 +164,7 @@ public:
 
 protected:
   [[nodiscard]] static unexpected<driver_error> host_error(std::string message) {
-    return {{driver_error::kind::host, std::move(message)}};
+    return unexpected{driver_error{driver_error::kind::host, std::move(message)}};
   }
 };
 

@@ -138,9 +138,9 @@ vnf_drivers::vnf_drivers(const cluster_config& config, const std::filesystem::pa
                          const std::shared_ptr<host_filter>& filter, const hosting_node& host)
     : mtu_{config.largest_attachment_mtu()}, has_ipv6_{mtu_ >= least_ipv6_mtu && has_ipv6_hosts(config)},
       prefixes_{config.arms}, on_switch_{config.find_node(host.name)}, underlay_{kernel_underlay_of(config, host.name)},
-      hosted_{records / "hosted"}, logs_{records / "logs"}, images_{std::make_shared<image_store>(
-                                                                host.images.empty() ? records / "images" : host.images,
-                                                                file_rules_of(config, host.directories))},
+      hosted_{records / "hosted"}, logs_{records / "logs"},
+      images_{std::make_shared<image_store>(host.images.empty() ? records / "images" : host.images,
+                                            file_rules_of(config, host.directories))},
       backends_{make_backends(records, filter, sandboxes_of(config, host, records), images_)} {}
 
 std::string vnf_drivers::arm_settings() const {

@@ -189,7 +189,7 @@ expected<void, socket_stop> api_socket::read_records(deadline until) {
 
 unexpected<socket_stop> api_socket::end(std::string why) {
   failure_ = std::move(why);
-  return {socket_stop::ended};
+  return unexpected{socket_stop::ended};
 }
 
 } // namespace glocal::node

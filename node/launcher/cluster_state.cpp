@@ -61,7 +61,7 @@ expected<void, std::string> ensure_private_directory(const fs::path& run) {
   const auto refuse = [&](const std::string& why) { return unexpected{run.string() + ": " + why}; };
   if (::mkdir(run.c_str(), 0700) != 0 && errno != EEXIST)
     return refuse(std::strerror(errno));
-  struct stat what {};
+  struct stat what{};
   if (::lstat(run.c_str(), &what) != 0)
     return refuse(std::strerror(errno));
   if (!S_ISDIR(what.st_mode))
@@ -125,7 +125,7 @@ expected<void, std::string> write_state(const fs::path& directory, const cluster
 std::vector<cluster_state> recorded_clusters(const fs::path& run) {
   std::vector<cluster_state> out;
   std::error_code failure;
-  struct stat what {};
+  struct stat what{};
   if (::lstat(run.c_str(), &what) != 0 || !S_ISDIR(what.st_mode) || what.st_uid != ::geteuid())
     return out;
   for (const auto& entry : fs::directory_iterator{run, failure})
@@ -147,8 +147,7 @@ std::optional<cluster_lock> cluster_lock::try_take(const fs::path& directory) {
   if (fd < 0)
     return std::nullopt;
   cluster_lock lock{fd};
-  struct stat held {
-  }, there{};
+  struct stat held{}, there{};
   // The directory may have been removed, and made again, between the two calls.
   if (::flock(fd, LOCK_EX | LOCK_NB) != 0 || ::fstat(fd, &held) != 0 || ::stat(directory.c_str(), &there) != 0 ||
       held.st_ino != there.st_ino || held.st_dev != there.st_dev)

@@ -128,8 +128,8 @@ std::map<std::string, std::string> places_of(const cluster_config& config) {
 class launch {
 public:
   launch(const cluster_config& config, const fs::path& file, const launch_options& options)
-      : config_{config}, options_{options}, directory_{options.run / config.name}, deadline_{clock::now() +
-                                                                                             options.timeout} {
+      : config_{config}, options_{options}, directory_{options.run / config.name},
+        deadline_{clock::now() + options.timeout} {
     state_.cluster = config.name;
     state_.config = file;
     for (const auto& node : config.nodes)

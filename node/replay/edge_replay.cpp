@@ -65,8 +65,8 @@ struct edge_replay::parts {
   parts(const cluster_config& cluster, const node_config& node, replay_options how, packet_sink packets,
         frame_sink frames)
       : config{cluster}, self{node}, options{std::move(how)}, on_packet{std::move(packets)},
-        on_frame{std::move(frames)}, channel{dataplane::lcore_channel::sizes::for_holds(cluster.flow.held_packets),
-                                             [this] { wake_agent(); }, [] {}},
+        on_frame{std::move(frames)},
+        channel{dataplane::lcore_channel::sizes::for_holds(cluster.flow.held_packets), [this] { wake_agent(); }, [] {}},
         border{channel}, pipeline{replayed_tables(cluster), channel} {}
   ~parts() { pipeline.shut_down(pool); }
 

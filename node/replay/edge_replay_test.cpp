@@ -241,8 +241,7 @@ TEST_CASE("what does not arrive at the edge is told, with the reason") {
 TEST_CASE("an edge or a port that is not there is refused with what there is") {
   const auto config = figure3();
   const auto start = [&](replay_options options) {
-    return edge_replay::start(
-        config, std::move(options), [](const auto&) {}, [](const auto&) {});
+    return edge_replay::start(config, std::move(options), [](const auto&) {}, [](const auto&) {});
   };
   const auto no_edge = start(of("store1"));
   REQUIRE(!no_edge);

@@ -84,9 +84,8 @@ TEST_CASE("a node writes what its roles need, and nothing else") {
 TEST_CASE("an edge may propose the first cluster secret, and only store and MANO nodes may replace it") {
   const node_rights rights{one_of_each_role()};
   const auto writers = [&](write_kind what) {
-    return nodes_that([&](const std::string& node) {
-      return rights.may_write(node, {what, table::placement, "secret", {}});
-    });
+    return nodes_that(
+        [&](const std::string& node) { return rights.may_write(node, {what, table::placement, "secret", {}}); });
   };
   CHECK(writers(write_kind::put_if_absent) == "s m e el new");
   CHECK(writers(write_kind::put) == "s m");

@@ -15,8 +15,7 @@ struct routed_attachment {
   /// In the switch.
   dataplane::port_id port = 0;
   /// The ends of its control link: in the namespace, and in the node.
-  std::string interface {
-  }, node_interface{};
+  std::string interface{}, node_interface{};
   /// The kernel table with the routes that it has learnt.
   std::uint32_t table = 0;
 

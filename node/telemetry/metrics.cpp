@@ -52,7 +52,8 @@ void add_node(exposition& out, const status_sources& node) {
 }
 
 void add_ports(exposition& out, const status_sources& node) {
-  const auto each = [&](const char* name, const char* help, const dataplane::counter dataplane::port_counters::*which) {
+  const auto each = [&](const char* name, const char* help,
+                        const dataplane::counter dataplane::port_counters::* which) {
     out.family(name, "counter", help);
     for (const auto& port : node.ports)
       out.add({{"port", port.name}, {"kind", port.kind}}, (node.counters->ports[port.id].*which).value());
@@ -83,7 +84,7 @@ void add_paths(exposition& out, const dataplane::counters& counted, const actors
         add(all[i], counted.paths[i]);
   };
   const auto by_direction = [&](const char* name, const char* help,
-                                const std::array<std::uint64_t, 2> actors::path_totals::*which) {
+                                const std::array<std::uint64_t, 2> actors::path_totals::* which) {
     each(name, "counter", help, [&](const actors::path_accounts::account& path, const path_counters& of) {
       for (const auto& [direction, way] : {std::pair{"forward", 0}, std::pair{"reverse", 1}})
         out.add({{"service", path.service}, {"path", path.path}, {"chain", path.chain}, {"direction", direction}},
@@ -449,8 +450,8 @@ void add_transport(exposition& out, const runtime::transport_stats& stats) {
   each("glocal_transport_outstanding_requests", "gauge", "Requests the peer has not answered.",
        [](const auto& peer) { return peer.outstanding; });
   using traffic = runtime::transport_stats::traffic;
-  const auto by_kind = [&](const char* name, const char* help, std::uint64_t traffic::*in,
-                           std::uint64_t traffic::*sent) {
+  const auto by_kind = [&](const char* name, const char* help, std::uint64_t traffic::* in,
+                           std::uint64_t traffic::* sent) {
     out.family(name, "counter", help);
     for (const auto& [peer, state] : stats.peers)
       for (const auto& [kind, passed] : state.kinds) {

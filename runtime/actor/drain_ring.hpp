@@ -37,8 +37,8 @@ inline constexpr std::size_t drain_budget = 512;
 /// @param handle_batch called with a std::span of the records.
 /// @return records handled.
 template <class Self, class Source, std::ranges::contiguous_range Scratch, class Handler>
-requires drainable<Source, std::ranges::range_value_t<Scratch>> std::size_t
-drain_ring(Self* self, Source& source, Scratch& scratch, Handler&& handle_batch) {
+  requires drainable<Source, std::ranges::range_value_t<Scratch>>
+std::size_t drain_ring(Self* self, Source& source, Scratch& scratch, Handler&& handle_batch) {
   const std::span records{scratch};
   std::size_t handled = 0;
   while (handled < drain_budget) {

@@ -31,9 +31,8 @@ constexpr std::chrono::milliseconds neglect_limit{100}, neglect_pause{2};
 } // namespace
 
 tcp_network::tcp_network(switchboard& board, int listener, stream_filter_factory make_filter)
-    : board_{board}, context_{board.context()},
-      make_filter_{std::move(make_filter)}, listener_{listener}, epoll_{::epoll_create1(EPOLL_CLOEXEC)},
-      buffer_(read_bytes) {}
+    : board_{board}, context_{board.context()}, make_filter_{std::move(make_filter)}, listener_{listener},
+      epoll_{::epoll_create1(EPOLL_CLOEXEC)}, buffer_(read_bytes) {}
 
 tcp_network::~tcp_network() {
   stop();

@@ -133,8 +133,7 @@ expected<tls_authority, std::string> tls_authority::from(tls_credentials credent
   if (!opened->certificate)
     return unexpected{"the authority's certificate can't be read: " + openssl::error_text()};
   // No terminal is asked for a passphrase.
-  opened->key.reset(PEM_read_bio_PrivateKey(
-      key.get(), nullptr, [](char*, int, int, void*) { return -1; }, nullptr));
+  opened->key.reset(PEM_read_bio_PrivateKey(key.get(), nullptr, [](char*, int, int, void*) { return -1; }, nullptr));
   if (!opened->key)
     return unexpected{"the authority's key can't be read: " + openssl::error_text()};
   if (X509_check_private_key(opened->certificate.get(), opened->key.get()) != 1)

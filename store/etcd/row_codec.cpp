@@ -162,8 +162,8 @@ std::optional<op_result> read_result(const json& response, const row_space& spac
 
 row_space::row_space(std::string_view cluster)
     : root_{"/glocal/" + std::string{cluster} + "/store/"},
-      heartbeats_{"/glocal/" + std::string{cluster} + "/heartbeat/"}, lease_salt_{hash_text(cluster, 1) &
-                                                                                  largest_own_lease} {}
+      heartbeats_{"/glocal/" + std::string{cluster} + "/heartbeat/"},
+      lease_salt_{hash_text(cluster, 1) & largest_own_lease} {}
 
 std::string row_space::prefix_of(table of) const {
   return root_ + std::string{name(of)} + "/";

@@ -152,7 +152,7 @@ public:
     const auto fd = open_plain(name);
     if (!fd)
       return unexpected{fd.error()};
-    struct stat status {};
+    struct stat status{};
     if (::fstat(fd->get(), &status) != 0)
       return unexpected{failure(directory_ / name, "look at", errno)};
     if (!S_ISREG(status.st_mode) || static_cast<std::size_t>(status.st_size) > limit)
@@ -247,7 +247,7 @@ private:
     if (!fd)
       return unexpected{fd.error()};
     auto& opened = open_.emplace(name, open_file{std::move(*fd)}).first->second;
-    struct stat status {};
+    struct stat status{};
     if (::fstat(opened.fd.get(), &status) == 0 && static_cast<std::size_t>(status.st_size) % block_bytes == 0 &&
         pass_cache(opened.fd.get()))
       opened.last.emplace(block_bytes);

@@ -184,7 +184,7 @@ private:
   }
 
   /// Each step takes from who has most and gives to who has least, so the sum of squares falls: it ends.
-  bool even(std::size_t total, std::size_t holder::*share, bool (balance::*hand)(number, number)) {
+  bool even(std::size_t total, std::size_t holder::* share, bool (balance::*hand)(number, number)) {
     const auto most = (total + usable_.size() - 1) / usable_.size(), least = total / usable_.size();
     const auto load = [&](number node) { return nodes_[node].*share; };
     const auto step = [&] {

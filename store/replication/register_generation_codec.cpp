@@ -104,9 +104,8 @@ bytes encode(const roll_answer& value) {
 }
 
 expected<entered_generation, store_error> decode_entered_generation(byte_view in) {
-  return decode<wire::Generation, entered_generation>(in, [](wire::Generation::Reader root) {
-    return entered_generation{read_generation(root), root.getGivenUpIn()};
-  });
+  return decode<wire::Generation, entered_generation>(
+      in, [](wire::Generation::Reader root) { return entered_generation{read_generation(root), root.getGivenUpIn()}; });
 }
 
 expected<roll_call, store_error> decode_roll_call(byte_view in) {

@@ -29,10 +29,9 @@ bool is_heartbeat(const replica_message& message) noexcept {
 replica::replica(slot_id slot, member self, const replica_options& options, recovered_slot recovered,
                  std::shared_ptr<epoch_count> epochs, std::shared_ptr<catch_up_turns> turns)
     : slot_{slot}, self_{self}, turns_{std::move(turns)}, durable_{recovered.state.at.index}, commit_{durable_},
-      checked_{durable_}, applied_{recovered.state.at}, log_{recovered.state.at}, options_{options}, epochs_{std::move(
-                                                                                                         epochs)},
-      table_{std::move(recovered.state.image)}, flushed_{table_.index()}, watches_{slot, options.watches,
-                                                                                   table_.index()} {
+      checked_{durable_}, applied_{recovered.state.at}, log_{recovered.state.at}, options_{options},
+      epochs_{std::move(epochs)}, table_{std::move(recovered.state.image)}, flushed_{table_.index()},
+      watches_{slot, options.watches, table_.index()} {
   for (auto& entry : recovered.log) {
     if (entry->at.index != log_.last().index + 1)
       throw std::logic_error{"the recovered log has a gap after " + std::to_string(log_.last().index)};

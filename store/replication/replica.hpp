@@ -262,7 +262,7 @@ private:
   void handle(const member& from, append_reply& reply);
   void advance_commit();
   /// The least `of` all who must have an entry before it commits, and confirm a read. @param own this one's.
-  [[nodiscard]] std::uint64_t least_of_voters(std::uint64_t peer::*of, std::uint64_t own) const;
+  [[nodiscard]] std::uint64_t least_of_voters(std::uint64_t peer::* of, std::uint64_t own) const;
   [[nodiscard]] bool is_voter(const member& who) const noexcept {
     return view_->view.has(who) || (change_ && change_->wanted.has(who));
   }

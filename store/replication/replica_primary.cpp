@@ -62,7 +62,7 @@ log_index replica::propose(const command& what) {
 }
 
 /// The members, and while a change of view is under way or its outcome unknown, those of both views (rule 5).
-std::uint64_t replica::least_of_voters(std::uint64_t peer::*of, std::uint64_t own) const {
+std::uint64_t replica::least_of_voters(std::uint64_t peer::* of, std::uint64_t own) const {
   auto least = ~std::uint64_t{0}, second = least;
   const auto count = [&](std::uint64_t its) {
     second = std::min(second, std::max(least, its));

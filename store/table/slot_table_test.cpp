@@ -162,9 +162,8 @@ TEST_CASE("a slot's table does what a sorted map does, through any operations") 
       REQUIRE(subject.end_lease(lease, work) == (expected.size() != before));
       index += before - expected.size();
       // All replicas must say the same, whatever order they attached the rows in.
-      REQUIRE(std::ranges::is_sorted(work.records, {}, [](const auto& gone) {
-        return std::pair{gone.row.table(), gone.row.key()};
-      }));
+      REQUIRE(std::ranges::is_sorted(work.records, {},
+                                     [](const auto& gone) { return std::pair{gone.row.table(), gone.row.key()}; }));
       break;
     }
     case 5: {

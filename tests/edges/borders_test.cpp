@@ -64,8 +64,8 @@ class provider_scenario {
 public:
   provider_scenario(std::uint64_t seed, const std::vector<std::string>& chain,
                     border_mutant mutant = border_mutant::none)
-      : dice{seed}, mutant_{mutant}, is_v4_{dice.chance(0.6)},
-        elects_gateway_{dice.chance(0.5)}, cluster_{draw_provider(dice, is_v4_, chain), {}, seed, users_} {
+      : dice{seed}, mutant_{mutant}, is_v4_{dice.chance(0.6)}, elects_gateway_{dice.chance(0.5)},
+        cluster_{draw_provider(dice, is_v4_, chain), {}, seed, users_} {
     users_.cluster = &cluster_;
     cluster_.wait = [this](std::chrono::milliseconds span) { pass(span); };
     users_.is_lost = [](const std::string&) { return false; };

@@ -124,8 +124,7 @@ struct simulated_cluster::fast_path final : node::replayed_border {
   [[nodiscard]] std::vector<std::unique_ptr<dataplane::lcore_channel>> channels(dataplane::lcore_channel::sizes rings) {
     std::vector<std::unique_ptr<dataplane::lcore_channel>> out(spread.lcores());
     for (auto& each : out)
-      each = std::make_unique<dataplane::lcore_channel>(
-          rings, [this] { has_news = true; }, [] {});
+      each = std::make_unique<dataplane::lcore_channel>(rings, [this] { has_news = true; }, [] {});
     return out;
   }
 
@@ -159,8 +158,8 @@ struct simulated_cluster::fast_path final : node::replayed_border {
 };
 
 simulated_cluster::simulated_cluster(node::cluster_config of, tuning tuned, std::uint64_t seed, surroundings& around)
-    : config{std::move(of)}, tuned_{tuned}, around_{around}, directory_{std::filesystem::temp_directory_path() /
-                                                                        ("glocal-edges-" + std::to_string(::getpid()))},
+    : config{std::move(of)}, tuned_{tuned}, around_{around},
+      directory_{std::filesystem::temp_directory_path() / ("glocal-edges-" + std::to_string(::getpid()))},
       simulation{seed} {
   fix_private_hash_seed(seed); // flows are published again in the order of their table
   std::filesystem::remove_all(directory_);

@@ -66,9 +66,8 @@ private:
 };
 
 world::world(const settings& what)
-    : what_{what}, rolls_{what.seed}, net_{time_, rolls_}, config_{time_, rolls_}, around_{time_, rolls_, net_, config_,
-                                                                                           must_, {},     {},   {},
-                                                                                           {},    {},     {},   {}} {
+    : what_{what}, rolls_{what.seed}, net_{time_, rolls_}, config_{time_, rolls_},
+      around_{time_, rolls_, net_, config_, must_, {}, {}, {}, {}, {}, {}, {}} {
   around_.long_turns = what.scenario == "turns";
   around_.options.min_isr = std::min(around_.options.min_isr, what.copies);
   // Small, so that what is rare with the real numbers happens in every run.

@@ -99,8 +99,8 @@ private:
 
 struct peer_process {
   explicit peer_process(std::chrono::milliseconds silence_limit = 60s, const std::string& node = "b")
-      : process{TRANSPORT_PEER, {std::to_string(silence_limit.count()), node}}, port{static_cast<std::uint16_t>(
-                                                                                    std::stoul(process.read_line()))} {}
+      : process{TRANSPORT_PEER, {std::to_string(silence_limit.count()), node}},
+        port{static_cast<std::uint16_t>(std::stoul(process.read_line()))} {}
   child_process process;
   std::uint16_t port;
 };

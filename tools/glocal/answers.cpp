@@ -86,8 +86,7 @@ std::vector<answer> ask_all(const node::cluster_state& state, const std::string&
 std::vector<answer> ask_nodes(const node::cluster_state& state, const std::vector<std::string>& nodes,
                               const std::string& target, const std::string& post_body,
                               std::chrono::milliseconds timeout) {
-  return ask_each(
-      state, nodes, target, timeout, [&](std::size_t) { return post_body; }, read_object);
+  return ask_each(state, nodes, target, timeout, [&](std::size_t) { return post_body; }, read_object);
 }
 
 std::vector<answer> tell_each(const node::cluster_state& state, const std::string& target,

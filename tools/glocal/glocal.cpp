@@ -49,7 +49,7 @@ bool was_interrupted() noexcept {
 }
 
 void watch_signals() {
-  struct sigaction action {};
+  struct sigaction action{};
   action.sa_handler = [](int) { signalled = true; };
   // Without SA_RESTART: a wait ends and its loop looks.
   for (const int number : {SIGINT, SIGTERM, SIGHUP})

@@ -188,7 +188,7 @@ void eid_view::count_site(model::tenant_id tenant, const ip_address& rloc, int b
   count(rloc, &mentions::of_site, by);
 }
 
-void eid_view::count(const ip_address& rloc, int mentions::*as, int by) {
+void eid_view::count(const ip_address& rloc, int mentions::* as, int by) {
   auto& its = mentions_[rloc];
   its.*as += by;
   const bool is_known = its.of_edge + its.of_site > 0;

@@ -88,7 +88,7 @@ private:
   void reroute(const tenant_eid& eid);
   void reroute_all(const std::set<tenant_eid>& eids);
   void count_rlocs(const place& row, int by);
-  void count(const ip_address& rloc, int mentions::*as, int by);
+  void count(const ip_address& rloc, int mentions::* as, int by);
   void count_site(model::tenant_id tenant, const ip_address& rloc, int by);
   void set_rloc(const dataplane::eid_route& route, bool is_known);
 

@@ -24,8 +24,8 @@ std::optional<model::flow_record> record_in(const std::optional<store::entry>& r
 
 flow_lookup::flow_lookup(const agent_context& context, command_queue& commands, const rule_programmer& rules,
                          path_programmer& paths, trace_recorder& traces, listener found_own)
-    : context_{context}, commands_{commands}, rules_{rules}, paths_{paths}, traces_{traces}, found_own_{std::move(
-                                                                                                 found_own)} {}
+    : context_{context}, commands_{commands}, rules_{rules}, paths_{paths}, traces_{traces},
+      found_own_{std::move(found_own)} {}
 
 void flow_lookup::look_up(std::vector<packet_in> packets) {
   if (packets.empty())
@@ -51,13 +51,14 @@ void flow_lookup::look_up(std::vector<packet_in> packets) {
           const bool is_translation = !(*results)[i].found && results->size() > packets.size();
           const auto& found = (*results)[is_translation ? packets.size() + i : i].found;
           const auto record = record_in(found, is_translation);
-          if (packet.trace != 0)
+          if (packet.trace != 0 && record)
             traces_.note(packet.trace, "looked_up",
-                         record ? std::vector<trace_field>{{"in_store", true},
-                                                           {"version", found->version},
-                                                           {"path", model::keys::path(record->path)},
-                                                           {"decided_by", record->initiator}}
-                                : std::vector<trace_field>{{"in_store", false}});
+                         {{"in_store", true},
+                          {"version", found->version},
+                          {"path", model::keys::path(record->path)},
+                          {"decided_by", record->initiator}});
+          else if (packet.trace != 0)
+            traces_.note(packet.trace, "looked_up", {{"in_store", false}});
           if (!record && rules_.takes_inbound(packet)) {
             if (admits_inbound(packet))
               inbound[packet.rule_cookie].items.emplace_back(packet).tuple = packet.tuple.reversed();

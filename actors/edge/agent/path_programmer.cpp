@@ -15,8 +15,8 @@ using namespace dataplane;
 
 path_programmer::path_programmer(const agent_context& context, command_queue& commands, path_view& view,
                                  vlan_allocator& vlans, trace_recorder& traces, listener never_begun)
-    : context_{context}, commands_{commands}, view_{view}, vlans_{vlans}, traces_{traces}, never_begun_{std::move(
-                                                                                               never_begun)} {}
+    : context_{context}, commands_{commands}, view_{view}, vlans_{vlans}, traces_{traces},
+      never_begun_{std::move(never_begun)} {}
 
 path_programmer::path_wait* path_programmer::wait_for_path(model::path_id id) {
   auto& lately = used_lately_[id / 2 % used_lately_.size()];

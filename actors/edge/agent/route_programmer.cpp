@@ -10,9 +10,8 @@ namespace glocal::actors {
 using namespace dataplane;
 
 route_programmer::route_programmer(const agent_context& context, command_queue& commands, row_corrector& corrector)
-    : context_{context}, commands_{commands}, corrector_{corrector}, eids_{context.settings.node,
-                                                                           context.settings.attachments,
-                                                                           context.settings.places} {}
+    : context_{context}, commands_{commands}, corrector_{corrector},
+      eids_{context.settings.node, context.settings.attachments, context.settings.places} {}
 
 void route_programmer::refresh() {
   if (commands_.is_full()) // whole tables would pile up; this is called again as room is made

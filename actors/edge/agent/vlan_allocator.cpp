@@ -9,8 +9,8 @@ namespace glocal::actors {
 using namespace dataplane;
 
 vlan_allocator::vlan_allocator(const agent_context& context, command_queue& commands)
-    : context_{context}, commands_{commands}, next_barrier_{1 + static_cast<std::uint64_t>(
-                                                                    context.now().time_since_epoch().count())} {}
+    : context_{context}, commands_{commands},
+      next_barrier_{1 + static_cast<std::uint64_t>(context.now().time_since_epoch().count())} {}
 
 const arm_ports& vlan_allocator::add(const open_instance& instance) {
   auto& arms = local_[instance.instance];

@@ -24,8 +24,8 @@ std::string chain_text_of(const model::service_path& path) {
 
 flow_exporter::flow_exporter(caf::actor_config& config, flow_exporter_settings settings)
     : runtime::observed_actor{config, "flow exporter", edge_names::flow_exporter(settings.node)},
-      settings_{std::move(settings)}, writer_{static_cast<std::uint32_t>(hash_text(settings_.node)) | 1,
-                                              settings_.is_biflow},
+      settings_{std::move(settings)},
+      writer_{static_cast<std::uint32_t>(hash_text(settings_.node)) | 1, settings_.is_biflow},
       logged_at_(settings_.collectors.size(), std::chrono::steady_clock::time_point::min()) {
   for (const auto& [address, port] : settings_.collectors)
     collectors_.emplace_back(address, port);

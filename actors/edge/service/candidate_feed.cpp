@@ -13,10 +13,8 @@ namespace glocal::actors {
 using store::watch_event;
 
 candidate_feed::candidate_feed(const service_context& context, chain_chooser& chooser, listener tell)
-    : context_{context}, chooser_{chooser}, tell_{std::move(tell)}, near_{context.store, reader_, context.settings.edge,
-                                                                          [this](const auto& candidates) {
-                                                                            offer(candidates);
-                                                                          }},
+    : context_{context}, chooser_{chooser}, tell_{std::move(tell)},
+      near_{context.store, reader_, context.settings.edge, [this](const auto& candidates) { offer(candidates); }},
       all_hands_{context.store, reader_,
                  [this](const auto& vnf_class, const auto& all) { chooser_.update(vnf_class, all); }} {}
 

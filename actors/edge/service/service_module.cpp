@@ -35,10 +35,8 @@ service_module::service_module(caf::actor_config& config, service_module_setting
                                std::shared_ptr<runtime::directory> directory)
     : runtime::observed_actor{config, "service module",
                               edge_names::service_module(settings.edge, settings.service.name)},
-      settings_{std::move(settings)}, directory_{std::move(directory)}, store_{*this,
-                                                                               std::move(store_client),
-                                                                               {settings_.decision_deadline,
-                                                                                directory_->find(store_cache_name)}},
+      settings_{std::move(settings)}, directory_{std::move(directory)},
+      store_{*this, std::move(store_client), {settings_.decision_deadline, directory_->find(store_cache_name)}},
       chooser_{settings_.service.policy, settings_.service.chain,    settings_.edge,
                settings_.seed,           settings_.service.branches, settings_.sets} {}
 

@@ -37,7 +37,7 @@ missing_reach edge_offers::missing(const std::string& attachment, ip_family fami
   return found != attachments_.end() ? found->second.of(family).missing : missing_reach{};
 }
 
-void edge_offers::set(bool edge_standing::*what, bool value) {
+void edge_offers::set(bool edge_standing::* what, bool value) {
   change([&] { return std::exchange(standing_.*what, value) != value; });
 }
 

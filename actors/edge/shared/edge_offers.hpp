@@ -78,7 +78,7 @@ public:
   /// For the link prober.
   void set_missing(const std::string& attachment, ip_family family, missing_reach missing);
   /// For the edge's own actors: `set(&edge_standing::is_draining, true)`.
-  void set(bool edge_standing::*what, bool value);
+  void set(bool edge_standing::* what, bool value);
   /// For the link prober: the edges of shared prefixes that do not answer it.
   void set_silent_edges(std::set<std::string> edges);
 

@@ -42,8 +42,8 @@ struct edge_shared_state {
   /// @param reserved_flows how many flows the controller takes memory for in advance.
   /// @param tags_directory where VLAN tags are kept for the edge's next process; empty: nowhere.
   explicit edge_shared_state(std::size_t reserved_flows, std::filesystem::path tags_directory = {})
-      : tags{std::make_shared<path_tags>(std::move(tags_directory))}, reserve{std::make_shared<flow_reserve>(
-                                                                          reserved_flows)} {}
+      : tags{std::make_shared<path_tags>(std::move(tags_directory))},
+        reserve{std::make_shared<flow_reserve>(reserved_flows)} {}
 
   std::shared_ptr<trace_book> traces = std::make_shared<trace_book>();
   /// Tells which counters are a path's. A restarted agent goes on counting where the last one stopped.

@@ -24,8 +24,8 @@ constexpr store::revision nobodys_version = INT64_MAX;
 } // namespace
 
 flow_eraser::flow_eraser(caf::event_based_actor& self, actor_store& store, std::string edge, keeper of_flows)
-    : self_{self}, store_{store}, edge_{std::move(edge)}, keeper_{std::move(of_flows)}, window_{least_under_way,
-                                                                                                most_under_way} {}
+    : self_{self}, store_{store}, edge_{std::move(edge)}, keeper_{std::move(of_flows)},
+      window_{least_under_way, most_under_way} {}
 
 void flow_eraser::add(const connection_key& of, store::revision version) {
   if (version != 0 || waiting_.size() < most_waiting)

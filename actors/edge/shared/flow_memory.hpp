@@ -50,8 +50,8 @@ public:
 
   /// For so many flows, once it is filled.
   explicit flow_reserve(std::size_t flows = 0) noexcept
-      : missing_{(flows + chunk_flows - 1) / chunk_flows}, missing_for_indexes_{missing_ * index_bytes /
-                                                                                sizeof(remembered_flow)} {}
+      : missing_{(flows + chunk_flows - 1) / chunk_flows},
+        missing_for_indexes_{missing_ * index_bytes / sizeof(remembered_flow)} {}
 
   /// By one chunk. False when there have been enough: then the heap also has room for the indexes of so many flows.
   bool fill();

@@ -44,9 +44,9 @@ bool differs(const model::link_state& now, const model::link_state& published) {
 
 link_prober::link_prober(caf::actor_config& config, link_prober_settings settings, const dataplane::counters& counters,
                          caf::actor store_client, std::shared_ptr<runtime::directory> directory)
-    : runtime::observed_actor{config, "link prober", edge_names::link_prober(settings.node)}, settings_{std::move(
-                                                                                                  settings)},
-      counters_{counters}, directory_{std::move(directory)}, store_{*this, std::move(store_client)} {}
+    : runtime::observed_actor{config, "link prober", edge_names::link_prober(settings.node)},
+      settings_{std::move(settings)}, counters_{counters}, directory_{std::move(directory)},
+      store_{*this, std::move(store_client)} {}
 
 caf::behavior link_prober::make_behavior() {
   auto slot = dataplane::max_checks;

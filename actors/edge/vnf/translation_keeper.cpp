@@ -27,8 +27,8 @@ translation_keeper::translation_keeper(caf::actor_config& config, translation_ke
                                        std::shared_ptr<vnf_driver> driver, caf::actor store_client,
                                        std::shared_ptr<runtime::directory> directory)
     : runtime::observed_actor{config, "translation keeper", edge_names::translation_keeper(settings.node)},
-      settings_{std::move(settings)}, driver_{std::move(driver)},
-      directory_{std::move(directory)}, store_{*this, std::move(store_client)} {}
+      settings_{std::move(settings)}, driver_{std::move(driver)}, directory_{std::move(directory)},
+      store_{*this, std::move(store_client)} {}
 
 caf::behavior translation_keeper::make_behavior() {
   return caf::message_handler{

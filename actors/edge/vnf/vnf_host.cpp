@@ -45,9 +45,9 @@ vnf_host::vnf_host(caf::actor_config& config, vnf_host_settings settings, std::s
                    const dataplane::counters& counters, caf::actor supervisor, caf::actor store_client,
                    std::shared_ptr<runtime::directory> directory)
     : runtime::observed_actor{config, "vnf host", edge_names::vnf_host(settings.node)}, settings_{std::move(settings)},
-      driver_{std::move(driver)}, counters_{counters}, supervisor_{std::move(supervisor)}, store_client_{std::move(
-                                                                                               store_client)},
-      directory_{std::move(directory)}, kept_{settings_.hosted}, store_{*this, store_client_} {}
+      driver_{std::move(driver)}, counters_{counters}, supervisor_{std::move(supervisor)},
+      store_client_{std::move(store_client)}, directory_{std::move(directory)}, kept_{settings_.hosted},
+      store_{*this, store_client_} {}
 
 caf::behavior vnf_host::make_behavior() {
   // Who asked for these has heard that nobody answers, and asks again.
@@ -512,8 +512,7 @@ void vnf_host::fail(const std::string& name, std::string why, reply_promise prom
   close_arms(name);
   hosted_.erase(name);
   settings_.tags->keep(name, {});
-  calls_.stop(
-      name, [](const driver_answer&) {}, for_good);
+  calls_.stop(name, [](const driver_answer&) {}, for_good);
   tell(promise, {.done = std::nullopt, .failure = why, .has_failed_to_start = is_its_fault});
 }
 

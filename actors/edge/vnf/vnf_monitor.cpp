@@ -35,8 +35,8 @@ vnf_monitor::vnf_monitor(caf::actor_config& config, vnf_monitor_settings setting
                          std::shared_ptr<runtime::directory> directory)
     : runtime::observed_actor{config, "vnf monitor",
                               edge_names::vnf_monitor(settings.instance.node, settings.instance.name)},
-      settings_{std::move(settings)}, counters_{counters}, driver_{std::move(driver)},
-      directory_{std::move(directory)}, store_{*this, std::move(store_client)}, health_{settings_.health} {
+      settings_{std::move(settings)}, counters_{counters}, driver_{std::move(driver)}, directory_{std::move(directory)},
+      store_{*this, std::move(store_client)}, health_{settings_.health} {
   status_.instance = settings_.instance.name;
   status_.vnf_class = settings_.instance.vnf_class;
   // It only tells one monitor's sequence from another's.

@@ -49,9 +49,8 @@ TEST_CASE_METHOD(store_cluster,
     return out;
   };
   SECTION("a node is silent until another one has its place") {
-    sim.network().set_faults([](const runtime::frame_event& frame) -> runtime::frame_verdict {
-      return {frame.from == "s2", 0ms};
-    });
+    sim.network().set_faults(
+        [](const runtime::frame_event& frame) -> runtime::frame_verdict { return {frame.from == "s2", 0ms}; });
     ask();
     for (auto waited = 0ms; heard.size() < 3 && waited < deadline; waited += 50ms)
       sim.advance(50ms);

@@ -123,9 +123,8 @@ TEST_CASE_METHOD(cached_cluster,
   far.directory->add(std::string{store_client_name}, far_client);
   remote_store elsewhere{sim.own(sim.system().spawn<store_user>("far", far_client))};
   sim.run();
-  sim.network().set_faults([](const runtime::frame_event& frame) -> runtime::frame_verdict {
-    return {frame.to == "e1", 0ms};
-  });
+  sim.network().set_faults(
+      [](const runtime::frame_event& frame) -> runtime::frame_verdict { return {frame.to == "e1", 0ms}; });
   bool written = false;
   elsewhere.put(table::paths, "p", "2", 0, [&](auto result) { written = result && result->ok(); });
   sim.run();

@@ -9,9 +9,8 @@ namespace glocal::actors {
 
 disk_health::disk_health(const store::node_name& node, std::chrono::milliseconds slow_sync,
                          std::shared_ptr<sync_meter> syncs, std::shared_ptr<const engine_backlog> backlog)
-    : node_{node}, slow_sync_{slow_sync}, syncs_{std::move(syncs)}, backlog_{std::move(backlog)}, slow_disks_{
-                                                                                                      node,
-                                                                                                      slow_sync} {}
+    : node_{node}, slow_sync_{slow_sync}, syncs_{std::move(syncs)}, backlog_{std::move(backlog)},
+      slow_disks_{node, slow_sync} {}
 
 void disk_health::on_failure(const std::string& why, std::size_t replicas) {
   if (has_failed())

@@ -14,9 +14,8 @@ namespace messages = store_messages;
 slot_directory::slot_directory(runtime::observed_actor& self, const store_node_settings& settings,
                                store::node_name node, const store_storage& storage, shard_set& shards,
                                std::function<void(std::string)> on_error)
-    : self_{self}, settings_{settings}, node_{std::move(node)}, storage_{storage}, shards_{shards}, on_error_{std::move(
-                                                                                                        on_error)},
-      states_(settings.ring->slot_count()) {}
+    : self_{self}, settings_{settings}, node_{std::move(node)}, storage_{storage}, shards_{shards},
+      on_error_{std::move(on_error)}, states_(settings.ring->slot_count()) {}
 
 store::placement_event slot_directory::placement_of(store::slot_id slot) const {
   if (placement_) {

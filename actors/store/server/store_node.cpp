@@ -44,12 +44,10 @@ store_node::store_node(caf::actor_config& config, store_node_settings settings, 
       epochs_{std::make_shared<store::epoch_count>(random_bits())}, shards_{*this, settings_.tick},
       slots_{*this,    settings_, transport_.node,
              storage_, shards_,   [this](std::string what) { note_error(std::move(what)); }},
-      views_{*this, settings_.ring->slot_count()}, leases_{*this, shards_, slots_}, requests_{*this,   settings_,
-                                                                                              shards_, slots_,
-                                                                                              views_,  leases_},
-      watches_{*this, settings_, transport_, shards_, slots_, storage_.detached}, health_{transport_.node,
-                                                                                          settings_.slow_sync, syncs_,
-                                                                                          backlog_} {}
+      views_{*this, settings_.ring->slot_count()}, leases_{*this, shards_, slots_},
+      requests_{*this, settings_, shards_, slots_, views_, leases_},
+      watches_{*this, settings_, transport_, shards_, slots_, storage_.detached},
+      health_{transport_.node, settings_.slow_sync, syncs_, backlog_} {}
 
 caf::behavior store_node::make_behavior() {
   auto self = caf::actor_cast<caf::actor>(this);

@@ -41,9 +41,8 @@ struct faulty_cluster : store_cluster {
     return left;
   }
   void silence(const std::string& from) {
-    sim.network().set_faults([=](const runtime::frame_event& frame) -> runtime::frame_verdict {
-      return {frame.from == from, 0ms};
-    });
+    sim.network().set_faults(
+        [=](const runtime::frame_event& frame) -> runtime::frame_verdict { return {frame.from == from, 0ms}; });
   }
   /// Streams of users: each store node also watches where slots are.
   int watchers() {

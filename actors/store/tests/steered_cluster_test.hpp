@@ -66,8 +66,7 @@ struct steered_cluster : store_cluster {
     return true;
   }
   /// Moves under way never exceed the bound; `meanwhile` runs every 100 ms.
-  void await_settled(
-      const std::function<void()>& meanwhile = [] {}, std::chrono::seconds within = 300s) {
+  void await_settled(const std::function<void()>& meanwhile = [] {}, std::chrono::seconds within = 300s) {
     sim.advance(1500ms); // until all have heard
     for (auto waited = 0ms; !settled(); waited += 100ms) {
       if (waited >= within)

@@ -227,9 +227,8 @@ TEST_CASE_METHOD(faulty_cluster, "a watch over nodes that are silent is suspect 
   watch(copy, table::paths);
   sim.advance(10s);
   CHECK(copy.count(watch_event::kind::suspect) == 0);
-  sim.network().set_faults([=](const runtime::frame_event& frame) -> runtime::frame_verdict {
-    return {frame.to == "e1", 0ms};
-  });
+  sim.network().set_faults(
+      [=](const runtime::frame_event& frame) -> runtime::frame_verdict { return {frame.to == "e1", 0ms}; });
   sim.advance(2500ms);
   CHECK(copy.count(watch_event::kind::suspect) == 0);
   sim.advance(2500ms);

@@ -187,7 +187,7 @@ private:
   /// All members have the same, and nothing of any lease; the others have nothing.
   void check_engines_agree() {
     for (const auto& [slot, value] : cluster_.registered()) {
-      const auto data_of = [&, slot = slot ](const std::string& node) -> const auto& {
+      const auto data_of = [&, slot = slot](const std::string& node) -> const auto& {
         auto& disk = *cluster_.hosts.at(node).disks.state;
         return disk.slots[disk.place_of(slot)];
       };

@@ -15,8 +15,8 @@ namespace {
 class operator_story : seeded_story {
 public:
   explicit operator_story(unsigned seed)
-      : seeded_story{seed}, cluster_{first_size(), seed,
-                                     seed % 2 == 0 ? register_kind::shared : register_kind::embedded} {
+      : seeded_story{seed},
+        cluster_{first_size(), seed, seed % 2 == 0 ? register_kind::shared : register_kind::embedded} {
     tell("{} copies on {} nodes{}", cluster_.size.copies, cluster_.size.nodes,
          cluster_.is_embedded ? ", with an embedded register" : "");
   }

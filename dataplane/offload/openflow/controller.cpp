@@ -3,6 +3,7 @@
 #include "base/hash.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace glocal::dataplane::openflow {
 namespace {

@@ -1,6 +1,7 @@
 #include "dataplane/offload/openflow/offload_tables.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace glocal::dataplane::openflow {
 namespace {

@@ -1,6 +1,7 @@
 #include "dataplane/offload/openflow/session.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace glocal::dataplane::openflow {
 

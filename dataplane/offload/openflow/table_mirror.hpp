@@ -12,6 +12,7 @@
 #include "dataplane/offload/openflow/session.hpp"
 
 #include <unordered_map>
+#include <utility>
 
 namespace glocal::dataplane::openflow {
 

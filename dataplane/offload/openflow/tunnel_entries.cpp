@@ -1,6 +1,7 @@
 #include "dataplane/offload/openflow/tunnel_entries.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace glocal::dataplane::openflow {
 namespace {

@@ -76,9 +76,8 @@ struct former_tables {
         file.write_path(slot++, path.stored.program, path.stored.account);
     }
     if (flows.size() > files.front().live().size())
-      std::ranges::sort(flows, std::greater{}, [](const auto& each) {
-        return std::pair{each.is_on_path(), each.last_used_ns};
-      });
+      std::ranges::sort(flows, std::greater{},
+                        [](const auto& each) { return std::pair{each.is_on_path(), each.last_used_ns}; });
     std::vector<std::uint32_t> used(files.size());
     std::size_t written = 0;
     for (const auto& each : flows) {

@@ -3,6 +3,8 @@
 #include "base/prefetch.hpp"
 #include "dataplane/wire/vlan_tag.hpp"
 
+#include <utility>
+
 namespace glocal::dataplane {
 
 vlan_ports::vlan_ports() noexcept {

@@ -5,6 +5,7 @@
 #include "dataplane/wire/vlan_tag.hpp"
 
 #include <bit>
+#include <utility>
 
 namespace glocal::dataplane {
 namespace {

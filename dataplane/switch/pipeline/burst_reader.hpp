@@ -14,8 +14,8 @@ class burst_reader {
 public:
   burst_reader(switch_context& context, const forwarding_tables& tables, flow_cache& flows, const punt_path& punts,
                const rewriter_arms& rewriters, ingress& in)
-      : context_{context}, tables_{tables}, cache_{flows}, flows_{flows.table()}, punts_{punts},
-        rewriters_{rewriters}, ingress_{in} {}
+      : context_{context}, tables_{tables}, cache_{flows}, flows_{flows.table()}, punts_{punts}, rewriters_{rewriters},
+        ingress_{in} {}
 
   /// Counts the frames, and makes `out` of those that go on. REQUIRES: at most max_burst_packets, which outlive `out`.
   void receive(std::span<const packet> frames, burst& out) noexcept;

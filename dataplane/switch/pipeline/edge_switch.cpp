@@ -3,6 +3,7 @@
 #include "dataplane/switch/pipeline/simulation.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace glocal::dataplane {
 namespace {
@@ -23,13 +24,10 @@ bool omits_udp_checksum(const switch_config& config) noexcept {
 } // namespace
 
 edge_switch::edge_switch(const switch_config& config, lcore_channel& border, std::uint64_t now_ns)
-    : context_{config, border}, moderation_{moderation_of(config, border)}, file_{config.file, config.flows,
-                                                                                  config.paths},
-      tables_{config, file_}, tunnels_{config.tunnels, config.vxlan_rlocs, omits_udp_checksum(config)}, flows_{context_,
-                                                                                                               tables_,
-                                                                                                               file_,
-                                                                                                               now_ns} {
-}
+    : context_{config, border}, moderation_{moderation_of(config, border)},
+      file_{config.file, config.flows, config.paths}, tables_{config, file_},
+      tunnels_{config.tunnels, config.vxlan_rlocs, omits_udp_checksum(config)},
+      flows_{context_, tables_, file_, now_ns} {}
 
 void edge_switch::process_burst(std::span<const packet> frames, std::uint64_t now_ns, tx_sink& out,
                                 bool is_behind) noexcept {

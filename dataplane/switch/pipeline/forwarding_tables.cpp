@@ -8,8 +8,8 @@
 namespace glocal::dataplane {
 
 forwarding_tables::forwarding_tables(const switch_config& config, flow_file& file)
-    : file_{file}, paths_{config.paths}, eids_{eid_table::make({}).value()},
-      known_rlocs_{eids_}, secrets_{config.secrets}, needs_rules_{config.awaits_rules}, projection_{config.projection} {
+    : file_{file}, paths_{config.paths}, eids_{eid_table::make({}).value()}, known_rlocs_{eids_},
+      secrets_{config.secrets}, needs_rules_{config.awaits_rules}, projection_{config.projection} {
   for (std::uint32_t record = 0; record < config.paths && file_.cold() == cold_start::no; ++record)
     restore_path(record);
 }

@@ -43,8 +43,7 @@ public:
       while (const auto waiting = neighbours_.take_held(absent))
         undelivered(neighbours_[absent].port, *waiting);
     };
-    neighbours_.expire(
-        context_.now_ns, [this](const neighbour& wanted) { solicit(wanted); }, give_up);
+    neighbours_.expire(context_.now_ns, [this](const neighbour& wanted) { solicit(wanted); }, give_up);
   }
   [[nodiscard]] std::uint64_t deadline() const noexcept { return neighbours_.deadline(); }
   [[nodiscard]] std::size_t held() const noexcept { return neighbours_.held(); }

@@ -32,8 +32,8 @@ bool is_our_echo(const port_config& port, const arrival& in) noexcept {
 
 local_stack::local_stack(switch_context& context, const forwarding_tables& tables, link_layer& link, advertiser& duties,
                          control_path& control)
-    : context_{context}, tables_{tables}, link_{link}, advertiser_{duties}, control_{control}, check_nonce_{
-                                                                                                   draw_nonce()} {}
+    : context_{context}, tables_{tables}, link_{link}, advertiser_{duties}, control_{control},
+      check_nonce_{draw_nonce()} {}
 
 bool local_stack::take(const port_config& port, arrival& in) noexcept {
   // We put nothing together: neither what is for ourselves nor overlay packets, whose MTU is ours to choose.

@@ -3,6 +3,7 @@
 #include "dataplane/switch/pipeline/miss_decision.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace glocal::dataplane {
 namespace {

@@ -27,9 +27,9 @@ public:
 
   offloader(switch_context& context, const forwarding_tables& tables, flow_cache& flows, tunnel_table& tunnels,
             link_layer& link)
-      : context_{context}, back_end_{context.config.offloads_to}, traits_{back_end_ != nullptr ? back_end_->traits()
-                                                                                               : offload_traits{}},
-        tables_{tables}, cache_{flows}, offloaded_{flows.table().offloaded()}, tunnels_{tunnels}, link_{link} {}
+      : context_{context}, back_end_{context.config.offloads_to},
+        traits_{back_end_ != nullptr ? back_end_->traits() : offload_traits{}}, tables_{tables}, cache_{flows},
+        offloaded_{flows.table().offloaded()}, tunnels_{tunnels}, link_{link} {}
 
   /// From the packets that are about to take the fast path.
   /// REQUIRES: the burst is matched, and none of its packets has been forwarded.

@@ -4,6 +4,7 @@
 #include "dataplane/wire/build.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace glocal::dataplane {
 namespace {
@@ -18,8 +19,8 @@ constexpr unsigned translation_tick_shift = 32;
 } // namespace
 
 rewriter_arms::rewriter_arms(switch_context& context, const forwarding_tables& tables, flow_cache& flows)
-    : context_{context}, tables_{tables}, flows_{flows}, recent_{std::min(context.config.flows, most_recent_paths),
-                                                                 context.config.hash_key} {}
+    : context_{context}, tables_{tables}, flows_{flows},
+      recent_{std::min(context.config.flows, most_recent_paths), context.config.hash_key} {}
 
 rewriter_arms::tagged_exit rewriter_arms::exit_of(const port_config& arm, const std::byte* frame,
                                                   const five_tuple* tuple, bool is_icmp_error) const noexcept {

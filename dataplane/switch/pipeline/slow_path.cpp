@@ -2,6 +2,8 @@
 
 #include "dataplane/switch/pipeline/miss_decision.hpp"
 
+#include <utility>
+
 namespace glocal::dataplane {
 namespace {
 

@@ -3,6 +3,7 @@
 #include "dataplane/switch/pipeline/filter_match.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace glocal::dataplane {
 namespace {

@@ -29,10 +29,10 @@ bool is_lasting(const flow& of) noexcept {
 } // namespace
 
 flow_table::flow_table(const switch_config& config, counters& counted, flow_file& file)
-    : counted_{counted}, file_{file}, live_{file.live()}, tallies_{file.tallies()},
-      identities_{config.flows}, places_{config.flows * config.entries_per_flow},
-      first_place_(config.flows, none), entries_{config.flows * config.entries_per_flow, config.hash_key},
-      names_{config.flows}, timers_{config.flows, static_cast<std::uint64_t>(config.timer_tick.count())},
+    : counted_{counted}, file_{file}, live_{file.live()}, tallies_{file.tallies()}, identities_{config.flows},
+      places_{config.flows * config.entries_per_flow}, first_place_(config.flows, none),
+      entries_{config.flows * config.entries_per_flow, config.hash_key}, names_{config.flows},
+      timers_{config.flows, static_cast<std::uint64_t>(config.timer_tick.count())},
       shares_{config.flows, config.hash_key}, by_path_slot_(config.paths),
       // Of 3-tuples nobody knows whether a connection is left.
       established_ns_{config.projection == flow_projection::three_tuple

@@ -23,6 +23,7 @@
 #include "dataplane/switch/tables/switch_config.hpp"
 
 #include <bitset>
+#include <utility>
 
 namespace glocal::dataplane {
 

@@ -34,10 +34,8 @@ template <class Item>
 class fragment_table {
 public:
   explicit fragment_table(const fragment_limits& limits)
-      : packets_(limits.packets), index_{limits.packets},
-        shares_(max_ports + std::size_t{1}), waiting_{{.holds = limits.packets,
-                                                       .items = limits.held,
-                                                       .timeout_ns = limits.timeout_ns}} {}
+      : packets_(limits.packets), index_{limits.packets}, shares_(max_ports + std::size_t{1}),
+        waiting_{{.holds = limits.packets, .items = limits.held, .timeout_ns = limits.timeout_ns}} {}
 
   enum class verdict : std::uint8_t {
     /// `fragment` has the tuple, flags, DSCP and TTL of its packet's first fragment now.

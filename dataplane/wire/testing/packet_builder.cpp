@@ -4,6 +4,7 @@
 #include "dataplane/wire/neighbour.hpp"
 
 #include <cstdlib>
+#include <utility>
 
 namespace glocal::dataplane::testing {
 namespace {

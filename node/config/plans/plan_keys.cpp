@@ -15,7 +15,7 @@ constexpr auto longest_plan = 24h;
 
 /// A key that says of which kind a mapping is, and sets the member `which`. It is written only for that kind.
 template <class Owner, class Kind, class Member>
-key<Owner> kind_key(Kind kind, Member Owner::*which, const syntax<Member>& how, std::string help) {
+key<Owner> kind_key(Kind kind, Member Owner::* which, const syntax<Member>& how, std::string help) {
   auto out = member<Owner>(which, how);
   out.read = [kind, read = out.read](const yaml_field& in, Owner& into) {
     if (into.kind != Kind::none)

@@ -111,8 +111,8 @@ rocksdb::WriteOptions with_log(bool sync) {
 class rocksdb_engine final : public engine {
 public:
   rocksdb_engine(open_database opened, std::string directory, std::uint64_t incarnation)
-      : db_{std::move(opened.db)}, keys_{std::move(opened.keys)}, directory_{std::move(directory)}, incarnation_{
-                                                                                                        incarnation} {}
+      : db_{std::move(opened.db)}, keys_{std::move(opened.keys)}, directory_{std::move(directory)},
+        incarnation_{incarnation} {}
 
   /// Before anything else. Snapshots that were under way when the node ended go.
   expected<void, engine_failure> find_places(slot_id slot_count) {

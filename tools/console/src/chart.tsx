@@ -52,7 +52,7 @@ function makePlot(box: HTMLElement, measure: Measure, format: ChartProps["format
 
 export function Chart({ history, measure, title, format }: ChartProps) {
   const box = useRef<HTMLDivElement>(null);
-  const plot = useRef<Plot>();
+  const plot = useRef<Plot>(undefined);
   useEffect(() => {
     const element = box.current;
     if (!element) return;

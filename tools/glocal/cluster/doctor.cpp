@@ -102,7 +102,7 @@ private:
                     "vm.nr_hugepages=512, or: echo madvise > /sys/kernel/mm/transparent_hugepage/enabled")});
     const auto shortfall = socket_buffer_shortfall();
     found_.push_back({"socket buffers", !shortfall, true, shortfall.value_or("as large as nodes ask for")});
-    struct statvfs space {};
+    struct statvfs space{};
     const bool known = ::statvfs("/tmp", &space) == 0;
     const auto free = known ? std::uint64_t{space.f_bavail} * space.f_frsize : 0;
     found_.push_back(

@@ -61,13 +61,11 @@ public:
     return *this;
   }
   fault_kind_options& flag(const std::string& name, const std::string& key, const char* help) {
-    command_->add_flag_callback(
-        name, [&step = step_, key] { step[key] = true; }, help);
+    command_->add_flag_callback(name, [&step = step_, key] { step[key] = true; }, help);
     return *this;
   }
   fault_kind_options& mode(const std::string& word, const char* help) {
-    auto* added = command_->add_flag_callback(
-        "--" + word, [&step = step_, word] { step["mode"] = word; }, help);
+    auto* added = command_->add_flag_callback("--" + word, [&step = step_, word] { step["mode"] = word; }, help);
     for (auto* other : modes_)
       added->excludes(other);
     modes_.push_back(added);

@@ -36,7 +36,7 @@ bool run_passes(const nlohmann::json& run, const node::plan_expectations& expect
   return judge_run(run, expect)["passed"];
 }
 
-node::plan_expectations only(std::optional<std::chrono::milliseconds> node::plan_expectations::*which,
+node::plan_expectations only(std::optional<std::chrono::milliseconds> node::plan_expectations::* which,
                              std::chrono::milliseconds most) {
   node::plan_expectations out;
   out.*which = most;

@@ -145,8 +145,7 @@ int set_show(const set_options& options) {
     std::cout << "\nThe first members ('glocal set export' prints all):\n";
     return print_members(nodes, options, "&limit=10");
   };
-  return with_set_answer(
-      options, [&](store_nodes& nodes) { return ask_for_set(nodes, options.name); }, show);
+  return with_set_answer(options, [&](store_nodes& nodes) { return ask_for_set(nodes, options.name); }, show);
 }
 
 int set_export(const set_options& options) {

@@ -349,9 +349,8 @@ namespace {
 class watching {
 public:
   watching(const store_options& options, const store_watch_options& what)
-      : options_{options}, what_{what}, id_{what.from}, end_{what.seconds > 0
-                                                                 ? clock::now() + milliseconds_of(what.seconds)
-                                                                 : clock::time_point::max()} {}
+      : options_{options}, what_{what}, id_{what.from},
+        end_{what.seconds > 0 ? clock::now() + milliseconds_of(what.seconds) : clock::time_point::max()} {}
 
   int run(store_nodes& nodes) {
     auto failing_since = clock::now();
