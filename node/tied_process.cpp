@@ -59,7 +59,7 @@ void deny_preallocation() {
 /// posix_spawn can't make the tie, and fork would copy the page tables of a store node while all its threads wait.
 pid_t spawn_tied(char* const* argv, char* const* environment, int output) {
   const auto parent = ::getpid();
-  const auto child = ::vfork(); // NOLINT(clang-analyzer-security.insecureAPI.vfork)
+  const auto child = ::vfork(); // NOLINT(bugprone-unsafe-functions)
   if (child == 0)
     become(argv, environment, output, parent); // NOLINT(clang-analyzer-unix.Vfork)
   return child;

@@ -54,7 +54,7 @@ struct catalogue_cluster : store_cluster {
     REQUIRE(run(store::put_op{store::table::catalogue, key, value, 0}));
   }
   void edit(const descriptor_edits& edits) { REQUIRE(testing::edit_catalogue(run, edits)); }
-  stored_catalogue whole() { return testing::read_catalogue(run, catalogue_extent::all_versions).value(); }
+  stored_catalogue all_versions() { return testing::read_catalogue(run, catalogue_extent::all_versions).value(); }
   catalogue_rows all_rows() {
     std::optional<catalogue_rows> out;
     scan_catalogue(*user, [&](auto table) { out = table.value().rows; });
@@ -88,7 +88,7 @@ TEST_CASE("a follower sees only whole catalogues and ends with the last, also wh
     for (std::size_t i = 0; i < services; ++i)
       edits.emplace("service/" + std::to_string(i), service_row(std::to_string(i), change));
     std::optional<bool> has_won;
-    write_commit(*it.user, commit_of_edits(it.whole(), edits, {}, true).value(),
+    write_commit(*it.user, commit_of_edits(it.all_versions(), edits, {}, true).value(),
                  [&](const auto& won) { has_won = won.value(); });
     it.await([&] { return has_won.has_value(); });
     REQUIRE(has_won == true);
@@ -113,7 +113,7 @@ TEST_CASE("a follower keeps its catalogue while the next one has a row missing o
   it.follow();
   it.pass(1s);
   const auto commit =
-      commit_of_edits(it.whole(), {{"service/a", ""}, {"service/b", service_row("b", 2)}}, {}, true).value();
+      commit_of_edits(it.all_versions(), {{"service/a", ""}, {"service/b", service_row("b", 2)}}, {}, true).value();
   const auto& rows = commit.rows.at(0);
   REQUIRE(store::key_of(rows.at(0)).starts_with(model::keys::all_descriptors));
   REQUIRE(it.run(rows.at(1)));
@@ -151,7 +151,7 @@ TEST_CASE("a catalogue of 0.1.0 is migrated once with its history, and no follow
   it.pass(2s);
 
   CHECK(*it.seen == std::vector<priorities>{{{"torn", 1}, {"web", 42}}});
-  const auto now = it.whole();
+  const auto now = it.all_versions();
   CHECK(now.head.is_seeded);
   std::string all;
   for (const auto& [name, history] : now.descriptors)
@@ -176,15 +176,15 @@ TEST_CASE("rows that no head names are collected after their grace, and a change
   it.pass(1s);
   for (std::uint32_t priority = 1; priority <= kept_versions + 5; ++priority)
     it.edit({{"service/a", service_row("a", priority)}});
-  const auto stalled = commit_of_edits(it.whole(), {{"service/b", service_row("b", 1)}}, {}, true).value();
+  const auto stalled = commit_of_edits(it.all_versions(), {{"service/b", service_row("b", 1)}}, {}, true).value();
   for (const auto& row : stalled.rows.at(0))
     REQUIRE(it.run(row));
-  const auto before = it.whole();
+  const auto before = it.all_versions();
   const auto all = it.all_rows();
   it.pass(dead_row_grace - 1min);
   CHECK(it.all_rows() == all);
   it.pass(dead_row_grace * 3);
   CHECK(it.all_rows() == before.rows);
   CHECK_FALSE(it.run(stalled.head).value().ok());
-  CHECK(have_same_content(it.whole(), before));
+  CHECK(have_same_content(it.all_versions(), before));
 }

@@ -3,7 +3,7 @@ set(CAPNPC_OUTPUT_DIR ${CMAKE_BINARY_DIR}/generated)
 capnp_generate_cpp(rpc_sources rpc_headers rpc_echo.capnp)
 add_library(bench_rpc_schema STATIC ${rpc_sources})
 target_include_directories(bench_rpc_schema SYSTEM PUBLIC ${CAPNPC_OUTPUT_DIR})
-target_link_libraries(bench_rpc_schema PUBLIC CapnProto::capnp-rpc)
+target_link_libraries(bench_rpc_schema PUBLIC glocal_schema CapnProto::capnp-rpc)
 
 add_executable(bench_transport bench_transport.cpp transport_basp.cpp transport_capnp_rpc.cpp transport_glocal.cpp)
 target_link_libraries(bench_transport PRIVATE glocal_runtime glocal_child_process bench_rpc_schema CAF::io CLI11::CLI11

@@ -38,7 +38,7 @@ constexpr const char *own_rloc_v6 = "2001:db8:f1::1", *router_v6 = "2001:db8:f1:
 
 void shell(const std::string& command) {
   INFO(command);
-  REQUIRE(std::system(command.c_str()) == 0); // NOLINT(cert-env33-c,concurrency-mt-unsafe)
+  REQUIRE(std::system(command.c_str()) == 0); // NOLINT(bugprone-command-processor)
 }
 
 std::string near_name(port_id port) {

@@ -20,7 +20,7 @@ public:
     return *this;
   }
   boxed& operator=(boxed&&) noexcept = default;
-  ~boxed() = default;
+  ~boxed() {} // not defaulted: that is constexpr, which clang instantiates while T is incomplete
 
   [[nodiscard]] const T& operator*() const noexcept { return *held_; }
   [[nodiscard]] const T* operator->() const noexcept { return held_.get(); }

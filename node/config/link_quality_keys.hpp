@@ -14,7 +14,7 @@ namespace glocal::node::grammar {
 /// A number that may have a fraction, and one of `units`, each with its factor. The last unit is the largest.
 /// @param example for errors.
 template <class Int>
-[[nodiscard]] syntax<Int> quantity(value_description description, std::vector<std::pair<std::string, Int>> units,
+[[nodiscard]] syntax<Int> quantity(value_description description, const std::vector<std::pair<std::string, Int>>& units,
                                    Int least, Int most, const char* example) {
   const auto read = [=, range = description.words](const yaml_field& in, Int& out) {
     const auto help = std::string{"write for example "} + example;

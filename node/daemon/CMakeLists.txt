@@ -5,6 +5,6 @@ foreach(target glocal_daemon glocal_api glocal_telemetry)
 endforeach()
 
 glocal_test(daemon_test CAF FOLDERS . ../http ../telemetry ../api LINKS glocal_daemon glocal_launcher)
-target_compile_definitions(daemon_test PRIVATE GLOCAL_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
+target_compile_definitions(daemon_test PRIVATE GLOCAL_SOURCE_DIR="${CMAKE_SOURCE_DIR}" GLOCAL_VERSION="${PROJECT_VERSION}")
 
 glocal_fuzzer(etcd_command_fuzz SOURCES etcd_command_fuzz.cpp LINKS glocal_daemon)

@@ -147,7 +147,8 @@ std::vector<int> processes_in(const namespace_identity& where, const char* kind)
   std::vector<int> out;
   std::error_code failure;
   for (std::filesystem::directory_iterator entry{"/proc", failure}, end; entry != end; entry.increment(failure))
-    if (const int pid = std::atoi(entry->path().filename().c_str()); pid > 1 && namespace_of(pid, kind) == where)
+    if (const int pid = static_cast<pid_t>(std::strtol(entry->path().filename().c_str(), nullptr, 10));
+        pid > 1 && namespace_of(pid, kind) == where)
       out.push_back(pid);
   return out;
 }

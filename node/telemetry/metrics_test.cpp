@@ -229,7 +229,7 @@ TEST_CASE("metrics are what the node counts") {
            "glocal_dead_letters_total{node=\"n1\",from=\"-\",to=\"edge/n1/service/web\",kind=\"tick\"} 1\n",
            ("glocal_dead_letters_returned_total{node=\"n1\",from=\"edge/n1/switch\",to=\"ghost@n2\","
             "kind=\"store.batch_request\"} 2\n"),
-           "glocal_node_info{node=\"n1\",version=\"0.1.0\",roles=\"edge,store\"} 1\n",
+           "glocal_node_info{node=\"n1\",version=\"" GLOCAL_VERSION "\",roles=\"edge,store\"} 1\n",
        })
     CHECK_THAT(text, Catch::Contains(line));
 }

@@ -70,7 +70,7 @@ public:
   void ask(std::string path, std::string body, std::chrono::milliseconds within, bool once, Decode decode,
            Handle handle) {
     client_->ask(std::move(path), std::move(body), within, once,
-                 [shared = context_, decode = std::move(decode), handle = std::move(handle)](etcd_client::reply got) {
+                 [shared = context_, decode = std::move(decode), handle = std::move(handle)](etcd_client::reply&& got) {
                    auto decoded = decode(*shared, std::move(got));
                    if (!decoded)
                      return false;

@@ -60,7 +60,7 @@ std::vector<pid_t> node_process::with_children() const {
   std::error_code gone;
   for (std::filesystem::directory_iterator entry{"/proc", gone}, end; entry != end; entry.increment(gone))
     // The injector that the node has started is one, until its call has returned.
-    if (const pid_t other = std::atoi(entry->path().filename().c_str());
+    if (const pid_t other = static_cast<pid_t>(std::strtol(entry->path().filename().c_str(), nullptr, 10));
         other > 1 && status_word(entry->path(), "PPid") == std::to_string(pid()) &&
         status_word(entry->path(), "Name") != status_word("/proc/self", "Name"))
       out.push_back(other);

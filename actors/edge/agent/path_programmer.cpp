@@ -7,6 +7,7 @@
 #include "runtime/actor/atoms.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 namespace glocal::actors {
@@ -261,9 +262,7 @@ void path_programmer::refresh() {
       context_.send_later(lost_path_patience, runtime::tick_atom_v);
     return true;
   });
-  std::vector<model::path_id> awaited;
-  for (const auto& [id, wait] : awaited_)
-    awaited.push_back(id);
+  const auto awaited = awaited_ | std::views::keys | std::ranges::to<std::vector>();
   for (const auto id : awaited)
     advance(id);
   vlans_.submit_barrier();

@@ -112,7 +112,7 @@ void lease_service::on_attached(store::slot_id slot, const store::lease_grant& l
 
 /// Of the book alone: that an entry's lease is over, its slot decides.
 void lease_service::expire() {
-  (void)leases_.expire(now());
+  leases_.expire(now());
   witness_.forget_old(now());
 }
 

@@ -80,7 +80,7 @@ private:
   const std::span<tc_entry> entries_;
   /// By slot, the hash of the entry that an lcore of this process has there; 0: none has.
   std::vector<std::atomic<std::uint64_t>> taken_;
-  std::array<std::atomic<link>, max_ports> links_{};
+  std::array<std::atomic<link>, max_ports> links_;
   mutable std::mutex troubles_mutex_;
   std::map<port_id, std::string> troubles_;
 };

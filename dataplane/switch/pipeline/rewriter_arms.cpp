@@ -38,6 +38,7 @@ rewriter_arms::tagged_exit rewriter_arms::exit_by(crossing found) const noexcept
   return {tables_.ports().find(way == direction::forward ? hop->out_arm : hop->in_arm), hop->vlan};
 }
 
+// NOLINTBEGIN(bugprone-return-const-ref-from-parameter): ports live in the port table
 const port_config& rewriter_arms::recognise(const port_config& arm, arrival& in) const noexcept {
   auto& parsed = in.parsed;
   if (!parsed.is_ip() || parsed.vlan != 0)
@@ -53,6 +54,7 @@ const port_config& rewriter_arms::recognise(const port_config& arm, arrival& in)
   parsed.vlan = tag;
   return *by;
 }
+// NOLINTEND(bugprone-return-const-ref-from-parameter)
 
 rewriter_arms::crossing rewriter_arms::crossing_of_untagged(const port_config& arm, const five_tuple& tuple,
                                                             bool is_icmp_error) const noexcept {
