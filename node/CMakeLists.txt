@@ -61,5 +61,5 @@ glocal_folder(glocal_launcher launcher LINKS glocal_api_socket glocal_config glo
 glocal_test(launcher_test FOLDERS launcher LINKS glocal_launcher)
 
 # Backups of the store as directories.
-glocal_folder(glocal_backup backup LINKS glocal_base nlohmann_json::nlohmann_json)
+glocal_folder(glocal_backup backup LINKS glocal_base glocal_sets nlohmann_json::nlohmann_json)
 glocal_test(backup_test FOLDERS backup LINKS glocal_backup glocal_process)

@@ -273,3 +273,12 @@ TEST_CASE("whatever a capture holds, each packet is told of once and every one t
     CHECK((!packet.steps.empty() || !packet.dropped.empty()));
   }
 }
+
+TEST_CASE("an ICMP error is listed as one, with its sender and the packet that it is about") {
+  auto error = dataplane::testing::from_hex("03 01 0000 00000000"); // host unreachable
+  const auto quoted = request();
+  error.append_range(byte_view{quoted}.subspan(dataplane::ethernet_header_bytes));
+  const auto frame = packet_builder{}.ip("203.0.113.77", "10.1.0.7").raw(1, error).build();
+  const auto seen = replay(one_edge(), of("all"), {at(0ms, quoted), at(1ms, frame)});
+  CHECK(seen.packets[1].key == "icmp 203.0.113.77 > 10.1.0.7 about tcp 10.1.0.7:51514 > 203.0.113.9:80");
+}

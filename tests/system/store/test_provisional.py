@@ -1,10 +1,13 @@
 """`affinity: provisional`, at an edge that is cut off from the store for longer than its lease."""
 
+import re
+
 import pytest
 
 from testbed import ClusterFile, eventually
+from testbed.puppet import Puppet
 from testbed.store import keys
-from testbed.web import WebServer, fetches
+from testbed.web import GOOD, WebServer, fetches
 
 
 def test_the_edge_decides_alone_and_publishes_all_flows_when_it_is_back(lab):
@@ -29,6 +32,36 @@ def test_the_edge_decides_alone_and_publishes_all_flows_when_it_is_back(lab):
     eventually(lambda: published() == 3, "all three flows are published", 60)
     assert fetches(lab["subscriber"])
     eventually(lambda: published() == 4, "the next flow is published")
+
+
+def test_a_flow_keeps_its_chain_though_the_store_has_the_row_of_an_earlier_one_with_its_ports(lab):
+    def connect():
+        client(f"tcp = socket.create_connection(({GOOD!r}, 80), source_address=('', 40000))")
+        server("tcp, _ = listener.accept()")
+
+    def stored_rows():
+        return lab.glocal("scan", "flows", "--node", "store1", "-o", "json", check=False).stdout
+
+    file = ClusterFile.shipped("figure3")
+    file["store"]["lease_ttl"] = "2m"
+    file["flow"]["closed_linger"] = "1s"
+    del file.service("web")["on_store_loss"]
+    file.service("web").update(affinity="provisional", chain=["firewall"], policy="round-robin")
+    lab.up(file)
+    lab.await_edges("web")
+    client, server = Puppet(lab["subscriber"]), Puppet(lab["web"])
+    server("listener = socket.create_server(('', 80))")
+    connect()
+    first = eventually(stored_rows, "the first flow is published")
+
+    lab["sub-edge"].run("ip", "link", "set", "mgmt0", "down")
+    client("tcp.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, bytes([1] + 7 * [0])); tcp.close()")  # with a reset
+    eventually(lambda: re.search(r"^glocal_edge_flows\{node=.sub-edge.\} 0$", lab.glocal("metrics", "--node", "sub-edge").stdout, re.M), "the edge forgets the flow")
+    connect()
+    lab["sub-edge"].run("ip", "link", "set", "mgmt0", "up")
+    eventually(lambda: stored_rows() not in ("", first), "the row is the second flow's", 60)
+    server("tcp.send(b'x')")  # which the first flow's firewall would drop
+    assert client("out = read(tcp, 1)") == 1
 
 
 @pytest.mark.parametrize("other_edge", ["dc1", "dc2"])

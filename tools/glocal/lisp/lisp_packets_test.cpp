@@ -66,6 +66,25 @@ TEST_CASE("a control packet is shown with its time, its ends and every field") {
         "1 packet: 1 control message, 0 data messages (Map-Register 1); authentication: good 1\n");
 }
 
+TEST_CASE("a control message at the data port, as NAT traversal sends it, is shown as one") {
+  const auto behind = [](std::string_view data_header, byte_view rest) {
+    auto out = from_hex(data_header);
+    out.append_range(rest);
+    return out;
+  };
+  const auto datagram = from_peer(4342, 4342).payload(registration()).build();
+  const auto with_headers = byte_view{datagram}.subspan(ethernet_header_bytes);
+  packet_describer describer{{}};
+  const auto shown = [&](const bytes& payload) {
+    return describer.describe(captured(from_peer(4342, 4341).payload(payload).build()));
+  };
+  for (const auto& payload :
+       {registration(), behind("08000000 ffffff00", registration()), behind("08000000 ffffff00", with_headers)})
+    CHECK_THAT(lisp_packet_text(shown(payload)), Catch::Contains("Map-Register"));
+  CHECK(shown(behind("08000000 00000700", with_headers)).contains("data")); // a tenant's own LISP
+  CHECK(describer.counts().malformed == 0);
+}
+
 TEST_CASE("keys are tried for the site they are of") {
   const struct {
     std::vector<const char*> keys;

@@ -5,6 +5,7 @@
 #include "actors/model/catalogue_keys.hpp"
 #include "base/base64.hpp"
 #include "node/backup/backup_directory.hpp"
+#include "node/backup/set_check.hpp"
 #include "node/launcher/node_client.hpp"
 #include "node/sets/set_collector.hpp"
 #include "node/telemetry/object_writer.hpp"
@@ -204,7 +205,7 @@ int store_backup(const backup_options& options) {
              "); make another backup");
     return partial;
   }
-  if (const auto fault = is_past_grace ? set_fault_in(options.directory) : std::string{}; !fault.empty()) {
+  if (const auto fault = is_past_grace ? node::set_fault_in(options.directory) : std::string{}; !fault.empty()) {
     complain("a set changed during this long backup (" + fault + "); make another backup");
     return partial;
   }

@@ -5,8 +5,6 @@
 #include "tools/glocal/answers.hpp"
 #include "tools/glocal/cells.hpp"
 
-#include <set>
-
 namespace glocal::cli {
 
 int set_heads::read(const node::cluster_state& state) {
@@ -45,32 +43,6 @@ node::backup_writer::text_sink set_heads::pinned(const node::backup_writer::text
     line += piece;
     return out.empty() || write(out);
   };
-}
-
-std::string set_fault_in(const std::string& directory) {
-  const auto backup = node::backup_reader::open(directory);
-  if (!backup)
-    return backup.error();
-  std::set<std::string> keys;
-  std::map<std::string, std::string> heads;
-  const auto take = [&](const node::backup_row& row) {
-    if (row.table != "sets")
-      return true;
-    const auto& key = *keys.insert(from_base64(row.key).value_or("")).first;
-    if (key.starts_with(node::set_keys::all_heads))
-      heads[key.substr(node::set_keys::all_heads.size())] = from_base64(row.value).value_or("");
-    return true;
-  };
-  const auto ignore = [](const node::backup_lease&) { return true; };
-  for (const auto& slot : backup->manifest().slots)
-    if (const auto read = backup->read(slot, ignore, take); !read)
-      return read.error();
-  for (const auto& [name, value] : heads)
-    for (const auto& extent : node::decode_set_head(value).value_or(node::set_head{}).extents())
-      for (std::uint64_t row = 0; row < extent.rows; ++row)
-        if (!keys.contains(node::set_keys::data(extent.id, row)))
-          return "it lacks rows of the set " + name;
-  return {};
 }
 
 } // namespace glocal::cli

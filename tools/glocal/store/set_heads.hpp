@@ -27,7 +27,4 @@ private:
   std::map<std::string, std::string> heads_;
 };
 
-/// Which set of the backup in `directory` can't be read back whole, for people; empty if all can.
-[[nodiscard]] std::string set_fault_in(const std::string& directory);
-
 } // namespace glocal::cli
