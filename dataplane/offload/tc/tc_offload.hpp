@@ -63,8 +63,8 @@ public:
 
 private:
   struct link {
-    std::uint32_t ifindex = 0;
-    std::uint16_t vlan = 0, outer_vlan = 0;
+    std::uint32_t ifindex;
+    std::uint16_t vlan, outer_vlan;
 
     /// As tc_key has them. REQUIRES: not all three VLANs are there.
     [[nodiscard]] std::array<std::uint16_t, 2> tags_with(std::uint16_t path_vlan) const noexcept;
@@ -80,7 +80,7 @@ private:
   const std::span<tc_entry> entries_;
   /// By slot, the hash of the entry that an lcore of this process has there; 0: none has.
   std::vector<std::atomic<std::uint64_t>> taken_;
-  std::array<std::atomic<link>, max_ports> links_;
+  std::array<std::atomic<link>, max_ports> links_{};
   mutable std::mutex troubles_mutex_;
   std::map<port_id, std::string> troubles_;
 };
