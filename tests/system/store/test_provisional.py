@@ -1,7 +1,5 @@
 """`affinity: provisional`, at an edge that is cut off from the store for longer than its lease."""
 
-import re
-
 import pytest
 
 from testbed import ClusterFile, eventually
@@ -56,7 +54,8 @@ def test_a_flow_keeps_its_chain_though_the_store_has_the_row_of_an_earlier_one_w
 
     lab["sub-edge"].run("ip", "link", "set", "mgmt0", "down")
     client("tcp.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, bytes([1] + 7 * [0])); tcp.close()")  # with a reset
-    eventually(lambda: re.search(r"^glocal_edge_flows\{node=.sub-edge.\} 0$", lab.glocal("metrics", "--node", "sub-edge").stdout, re.M), "the edge forgets the flow")
+    eventually(lambda: 'glocal_edge_flows{node="sub-edge"} 0\n' in lab.glocal("metrics", "--node", "sub-edge").stdout,
+               "the edge forgets the flow")
     connect()
     lab["sub-edge"].run("ip", "link", "set", "mgmt0", "up")
     eventually(lambda: stored_rows() not in ("", first), "the row is the second flow's", 60)
