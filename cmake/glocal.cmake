@@ -80,6 +80,9 @@ endfunction()
 # glocal_install(PROGRAM ...): programs that users get. They find the C++ runtime that is installed with them.
 function(glocal_install)
   set_target_properties(${ARGN} PROPERTIES INSTALL_RPATH $ORIGIN/../lib/glocal BUILD_WITH_INSTALL_RPATH ON)
+  foreach(program IN LISTS ARGN)
+    target_link_options(${program} PRIVATE LINKER:--build-id) # by which a debugger finds the package's symbols
+  endforeach()
   install(TARGETS ${ARGN})
 endfunction()
 
