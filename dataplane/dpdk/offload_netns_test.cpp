@@ -304,7 +304,15 @@ public:
   bool compare(const input& in) {
     const auto result = inject(in);
     reference.receive(in.port, in.frame);
-    REQUIRE(result.sent == reference.sent());
+    const auto wanted = reference.sent();
+    if (result.sent != wanted) {
+      UNSCOPED_INFO("came:   " << to_hex(in.frame));
+      for (const auto& [port, frame] : result.sent)
+        UNSCOPED_INFO("left:   " << to_hex(frame));
+      for (const auto& [port, frame] : wanted)
+        UNSCOPED_INFO("wanted: " << to_hex(frame));
+    }
+    REQUIRE(result.sent == wanted);
     return result.by_kernel;
   }
   /// Sends a packet of the connection at each of its places. @return how many of them have reached the lcore.
