@@ -33,6 +33,11 @@ five_tuple tuple_on_wire(const parsed_packet& parsed) noexcept {
   return parsed.fragment_offset == 0 ? parsed.tuple : five_tuple{parsed.tuple.source, parsed.tuple.destination};
 }
 
+bool is_for_fast_path(const five_tuple& tuple, const parsed_packet& parsed) noexcept {
+  return (tuple.protocol == ip_protocol::tcp || tuple.protocol == ip_protocol::udp) && !parsed.is_icmp_error &&
+         (parsed.tcp_flags & tcp_flag::syn) == 0;
+}
+
 /// What a proxy leaves alone of a connection, and whether the packet opens it.
 std::uint64_t ends_of_proxied(five_tuple tuple, std::uint8_t tcp_flags, direction way) noexcept {
   (way == direction::forward ? tuple.source_port : tuple.destination_port) = tcp_flags & tcp_flag::syn;
@@ -75,8 +80,7 @@ void function_watch::enter(const packet& frame, const parsed_packet& parsed, con
   const auto way = query.step.way;
   const auto tuple = tuple_on_wire(parsed);
   const auto flow = hop.vlan != 0 ? ends_of_proxied(tuple, parsed.tcp_flags, way) : hash_value(tuple);
-  const bool may_be_fast = (tuple.protocol == ip_protocol::tcp || tuple.protocol == ip_protocol::udp) &&
-                           !parsed.is_icmp_error && (parsed.tcp_flags & tcp_flag::syn) == 0;
+  const bool may_be_fast = is_for_fast_path(tuple, parsed);
   auto& slot = inside_[std::exchange(next_, (next_ + 1) % inside_.size())];
   count_ += slot.trace == 0 ? 1 : 0;
   slot = {.trace = frame.trace(),
@@ -143,6 +147,8 @@ std::optional<function_watch::returned> function_watch::take(const packet& frame
     if (each.tag != 0 && each.tag == parsed.vlan && each.fingerprint == content_of(frame, parsed))
       return found(each, false);
     if (each.flow != (each.tag != 0 ? ends_of_proxied(tuple, parsed.tcp_flags, each.way) : flow))
+      continue;
+    if (!each.may_be_fast && is_for_fast_path(tuple, parsed)) // a SYN or an error does not come out as data
       continue;
     if (each.fingerprint == fingerprint)
       return found(each, false);
