@@ -85,9 +85,9 @@ class Lab:
         return path
 
     def use(self, file: ClusterFile) -> Path:
-        """Writes the cluster file. Running nodes read it at their next reload."""
+        """Replaces the cluster file in one step, as a node that starts may be reading it. Running nodes read it at their next reload."""
         self.file = file
-        return self.write("cluster.yaml", file)
+        return self.write("cluster.yaml.new", file).replace(self.directory / "cluster.yaml")
 
     def up(self, file: ClusterFile, *options: object, timeout_s: float = 120) -> None:
         """Starts the cluster, and waits until its edges serve the file's services."""
