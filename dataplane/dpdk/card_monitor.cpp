@@ -35,9 +35,12 @@ struct card_monitor::events {
   }
 };
 
-card_monitor::card_monitor(card watched, std::size_t lcores) : card_{std::move(watched)}, gates_(lcores) {
+card_monitor::card_monitor(card watched, std::size_t lcores)
+    : card_{std::move(watched)}, gates_(lcores), groups_{card_.ethdev, card_.driver.ends_with("vf")} {
   if (const auto error = rte_eth_dev_callback_register(card_.ethdev, RTE_ETH_EVENT_INTR_RESET, events::on_reset, this))
     spdlog::warn("NIC {}: a reset will go unnoticed: {}", card_.name, rte_strerror(-error));
+  if (card_.driver == "net_e1000_igb_vf")
+    pf_.emplace();
   thread_ = std::jthread{[this](const std::stop_token& stop) { run(stop); }};
 }
 
@@ -59,6 +62,7 @@ void card_monitor::run(const std::stop_token& stop) {
       recover(stop);
     if (stop.stop_requested())
       return;
+    follow_groups();
     follow_link();
     if (++polls % link_polls_per_statistics == 0)
       read_statistics();
@@ -71,11 +75,20 @@ bool card_monitor::pause(const std::stop_token& stop, clock::duration time) {
   return !stop.stop_requested();
 }
 
+void card_monitor::follow_groups() {
+  const std::scoped_lock lock{driver_};
+  groups_.apply();
+}
+
 void card_monitor::follow_link() {
   const std::scoped_lock lock{driver_};
   rte_eth_link link{};
   const auto error = rte_eth_link_get_nowait(card_.ethdev, &link);
   const bool is_up = error == -ENOTSUP || (error == 0 && link.link_status == RTE_ETH_LINK_UP);
+  if (pf_ && pf_->note_link(is_up)) {
+    needs_reset_ = true;
+    return;
+  }
   if (is_up == has_link())
     return;
   set_link(is_up);
@@ -95,6 +108,8 @@ void card_monitor::read_statistics() {
   rte_eth_stats now{};
   if (rte_eth_stats_get(card_.ethdev, &now) != 0)
     return;
+  if (pf_ && pf_->note_frames(now.ipackets + now.opackets, clock::now()))
+    needs_reset_ = true;
   missed_.fetch_add(gain(counted_.missed, now.imissed), std::memory_order_relaxed);
   errors_.fetch_add(gain(counted_.errors, now.ierrors), std::memory_order_relaxed);
   // These are failed attempts, not frames: a frame waits in the ring, and what that has no room for is missed.
@@ -106,7 +121,7 @@ void card_monitor::read_statistics() {
 }
 
 void card_monitor::recover(const std::stop_token& stop) {
-  spdlog::warn("NIC {}: its driver asks for a reset, as after a reset of the PF; resetting it", card_.name);
+  spdlog::warn("NIC {}: its PF may have been reset; resetting it too", card_.name);
   set_link(false);
   for (auto& gate : gates_)
     gate.close();
@@ -141,8 +156,12 @@ int card_monitor::reset() {
       rte_eth_dev_default_mac_addr_set(card_.ethdev, &ours) != 0 && rte_eth_promiscuous_enable(card_.ethdev) != 0)
     spdlog::error("NIC {}: it refuses its former MAC address {}; reload the node to use the new one", card_.name,
                   to_string(card_.mac));
-  if (rte_eth_stats now{}; rte_eth_stats_get(card_.ethdev, &now) == 0) // some drivers clear them, and some do not
+  groups_.note_reset();
+  rte_eth_stats now{};
+  if (rte_eth_stats_get(card_.ethdev, &now) == 0) // some drivers clear them, and some do not
     counted_ = {now.imissed, now.ierrors, now.rx_nombuf};
+  if (pf_)
+    pf_->note_reset(now.ipackets + now.opackets, clock::now());
   return 0;
 }
 

@@ -8,12 +8,15 @@
 
 #include "base/net.hpp"
 #include "dataplane/dpdk/card_gate.hpp"
+#include "dataplane/dpdk/card_groups.hpp"
 #include "dataplane/dpdk/ethdev_setup.hpp"
+#include "dataplane/dpdk/pf_watch.hpp"
 
 #include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
@@ -23,7 +26,7 @@ namespace glocal::dataplane {
 class card_monitor {
 public:
   struct card {
-    std::string name;
+    std::string name, driver;
     std::uint16_t ethdev = 0;
     mac_address mac;
     /// What it was started with, and what came of that: a reset has to end in the same.
@@ -51,6 +54,8 @@ public:
 
   /// Frames to all MAC addresses, also after a reset. Waits for a call to the driver that is under way.
   [[nodiscard]] bool enable_promiscuous() noexcept;
+  /// Frames to the port's multicast groups, within 100 ms.
+  void join_groups(const port_config& port) { groups_.join(port); }
 
 private:
   using clock = std::chrono::steady_clock;
@@ -66,6 +71,7 @@ private:
   void run(const std::stop_token& stop);
   /// False when `stop` was requested.
   bool pause(const std::stop_token& stop, clock::duration time);
+  void follow_groups();
   void follow_link();
   void set_link(bool is_up) noexcept;
   void read_statistics();
@@ -78,6 +84,8 @@ private:
   std::atomic<std::uint32_t> link_changes_{0};
   std::atomic<std::uint64_t> missed_{0}, errors_{0};
   std::atomic<bool> needs_reset_{false};
+  std::optional<pf_watch> pf_;
+  card_groups groups_;
   totals counted_;
   clock::time_point next_warning_{};
   /// Held for calls to the driver, which are not thread-safe.

@@ -52,7 +52,8 @@ public:
     port.id = id;
     port.name = "card" + std::to_string(id);
     port.device = "pci:" + card(id).name();
-    port.addresses = {parse_interface_address("10." + std::to_string(id) + ".0.1/16").value()};
+    port.addresses = {parse_interface_address("10." + std::to_string(id) + ".0.1/16").value(),
+                      parse_interface_address("fd00::12:3456/64").value()};
     port.mtu = mtu;
     REQUIRE(rte_eth_macaddr_get(card(id).ethdev(), &first_mac_) == 0);
     return edge_->submit(add_port{port}).has_value();
@@ -255,6 +256,36 @@ TEST_CASE("a VF whose PF was reset is reset until that works, and comes back as 
   CHECK(std::bit_cast<mac_address>(address) == it.mac());
   CHECK(it.card().state().waiting.size() == 2);
   CHECK(it.card().state().forbidden_bursts == 0);
+}
+
+TEST_CASE("a card takes all multicast, and a VF the groups of its addresses, also after a reset") {
+  const bool is_virtual = GENERATE(false, true);
+  edge_on_cards it{{{.driver = is_virtual ? "net_iavf" : "net_i40e"}}};
+  REQUIRE(it.open());
+  const auto hears_solicitations = [&] {
+    const auto now = it.card().state();
+    return is_virtual ? now.groups.contains(parse_mac("33:33:ff:12:34:56").value()) : now.takes_all_groups;
+  };
+  CHECK(comes_true(hears_solicitations));
+  it.card().lose_physical_function();
+  REQUIRE(comes_true([&] { return it.card().state().resets == 1; }));
+  CHECK(comes_true(hears_solicitations));
+}
+
+TEST_CASE("an igb's VF is reset when its link comes back, and again until frames pass") {
+  const int unanswered = GENERATE(0, 1);
+  edge_on_cards it{{{.driver = "net_e1000_igb_vf"}}};
+  REQUIRE(it.open());
+  REQUIRE(it.reports_link(true));
+  it.card().with_state([](card_state& now) { now.has_link = now.is_running = false; });
+  REQUIRE(it.reports_link(false));
+  it.card().with_state([&](card_state& now) {
+    now.has_link = true;
+    now.unanswered_starts = unanswered;
+  });
+  REQUIRE(comes_true([&] { return it.card().state().is_running; }));
+  CHECK(it.answers_ping());
+  CHECK(it.card().state().resets == 1 + unanswered);
 }
 
 TEST_CASE("an edge ends while its card can't be reset") {

@@ -75,8 +75,6 @@ expected<ethdev_setup, int> start_ethdev(std::uint16_t ethdev, const ethdev_requ
     error = rte_eth_dev_start(ethdev);
   if (error != 0)
     return unexpected{error};
-  if (is_card) // neighbour solicitations go to groups (RFC 4861, 7.2.1)
-    (void)rte_eth_allmulticast_enable(ethdev);
   return out;
 }
 

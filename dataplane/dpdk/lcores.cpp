@@ -367,6 +367,8 @@ expected<void, submit_error> lcores::submit_port(command&& order) {
   auto submitted = border_->submit(add_port{std::move(fitted)});
   if (!submitted)
     return submitted;
+  if (auto* card = device->card())
+    card->join_groups(config);
   if (is_new)
     ports_->put(carried, *on);
   ports_->describe(std::move(config), mtu);

@@ -126,7 +126,8 @@ int port::start(rte_mempool& buffers, std::uint16_t mtu) {
   if (kind_ == ethdev_kind::tap)
     mac_.octets.back() ^= 1;
   if (is_card())
-    monitor_ = std::make_unique<card_monitor>(card_monitor::card{name_, ethdev_, mac_, request, *setup}, lcores_);
+    monitor_ = std::make_unique<card_monitor>(
+        card_monitor::card{name_, about.driver_name, ethdev_, mac_, request, *setup}, lcores_);
   return 0;
 }
 

@@ -55,7 +55,7 @@ def cluster_file(cards):
     file.add("vnf_classes", name="firewall", setup=[FIREWALL], health={"period": "5s"}, startup_timeout="120s")  # emulation is slow
     file.add_instance("fw-1", "firewall", "west")
     file.add("services", name="homes", chain=["firewall"],
-             match=[{"protocol": "tcp", "source": source} for source in ("10.1.0.0/24", "fd00:1::/64")])
+             match=[{"protocol": "tcp", "source": source, "destination_ports": "80-81"} for source in ("10.1.0.0/24", "fd00:1::/64")])
     return file
 
 

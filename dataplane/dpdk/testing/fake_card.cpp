@@ -7,6 +7,7 @@
 
 #include <array>
 #include <atomic>
+#include <bit>
 #include <cstring>
 #include <stdexcept>
 #include <thread>
@@ -66,14 +67,17 @@ struct fake_driver {
     card.state_.forbidden_bursts += card.is_in_reset_ || !alone || queue.number >= card.state_.waiting.size() ? 1 : 0;
     for (auto* buffer : std::span{frames, count}) {
       const auto* data = rte_pktmbuf_mtod(buffer, const std::byte*);
-      if (card.state_.is_running && card.state_.has_link)
+      if (card.state_.is_running && card.state_.has_link) {
         card.state_.sent.emplace_back(data, data + buffer->data_len);
+        ++card.state_.statistics.opackets;
+      }
       rte_pktmbuf_free(buffer);
     }
     return count;
   }
 
   static void describe(const fake_card& card, rte_eth_dev_info& about) {
+    about.driver_name = card.model_.driver;
     about.max_rx_queues = about.max_tx_queues = card.model_.queues;
     about.flow_type_rss_offloads = card.model_.hashes;
     about.max_mtu = card.model_.stated_mtu;
@@ -105,7 +109,8 @@ struct fake_driver {
     burst.tx_pkt_burst = transmit;
     burst.rxq.data = burst.txq.data = card.queue_pointers_.data();
     const std::scoped_lock lock{card.mutex_};
-    card.state_.is_running = true;
+    card.state_.is_running = card.state_.unanswered_starts == 0;
+    card.state_.unanswered_starts -= card.state_.is_running ? 0 : 1;
     card.is_in_reset_ = false;
   }
 
@@ -121,6 +126,8 @@ struct fake_driver {
       ++card.state_.resets;
       card.state_.mtu = RTE_ETHER_MTU;
       card.state_.statistics = {};
+      card.state_.takes_all_groups = false;
+      card.state_.groups.clear();
     }
     rte_ether_addr drawn{};
     rte_eth_random_addr(drawn.addr_bytes);
@@ -229,6 +236,24 @@ int rte_eth_dev_start(std::uint16_t port_id) {
 int rte_eth_dev_reset(std::uint16_t port_id) {
   auto* card = card_at(port_id);
   return card != nullptr ? fake_driver::reset(*card) : DPDKS_OWN(rte_eth_dev_reset)(port_id);
+}
+
+int rte_eth_allmulticast_enable(std::uint16_t port_id) {
+  if (auto* card = card_at(port_id))
+    card->with_state([](card_state& now) { now.takes_all_groups = true; });
+  return DPDKS_OWN(rte_eth_allmulticast_enable)(port_id);
+}
+
+int rte_eth_dev_set_mc_addr_list(std::uint16_t port_id, rte_ether_addr* mc_addr_set, std::uint32_t nb_mc_addr) {
+  auto* card = card_at(port_id);
+  if (card == nullptr)
+    return DPDKS_OWN(rte_eth_dev_set_mc_addr_list)(port_id, mc_addr_set, nb_mc_addr);
+  card->with_state([&](card_state& now) {
+    now.groups.clear();
+    for (const auto& group : std::span{mc_addr_set, nb_mc_addr})
+      now.groups.insert(std::bit_cast<glocal::mac_address>(group));
+  });
+  return 0;
 }
 
 int rte_eth_link_get_nowait(std::uint16_t port_id, rte_eth_link* link) {

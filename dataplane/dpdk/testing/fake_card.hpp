@@ -5,11 +5,13 @@
 // Threading: made and ended by the test's thread, after the EAL has started and while no port has it; the rest on any.
 
 #include "base/bytes.hpp"
+#include "base/net.hpp"
 
 #include <rte_ethdev.h>
 
 #include <deque>
 #include <mutex>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -17,6 +19,7 @@
 namespace glocal::dataplane::testing {
 
 struct card_model {
+  const char* driver = "net_null";
   std::uint16_t queues = 16;
   std::uint64_t hashes = RTE_ETH_RSS_IP | RTE_ETH_RSS_TCP | RTE_ETH_RSS_UDP;
   /// Frames that one call receives at most.
@@ -35,12 +38,17 @@ struct card_state {
   bool holds_statistics = false, is_asked = false;
   /// So many more resets fail.
   int failing_resets = 0;
+  /// So many more starts seem to work, and leave it passing nothing.
+  int unanswered_starts = 0;
 
   bool is_running = false;
   int resets = 0;
   /// Bursts while it was being reset, and of two threads on one transmit queue at once.
   int forbidden_bursts = 0;
   rte_eth_conf configuration{};
+  /// A reset forgets both.
+  bool takes_all_groups = false;
+  std::set<mac_address> groups;
   /// Only rte_eth_dev_set_mtu() changes it, as on ENA. Longer frames count as `ierrors`.
   std::uint16_t mtu = RTE_ETHER_MTU;
   /// Of all descriptor rings, and of the pools that it receives into.

@@ -1,5 +1,6 @@
 #include "dataplane/switch/pipeline/advertiser.hpp"
 
+#include "dataplane/southbound/port_groups.hpp"
 #include "dataplane/wire/build.hpp"
 #include "dataplane/wire/neighbour.hpp"
 #include "dataplane/wire/router_messages.hpp"
@@ -101,25 +102,9 @@ void advertiser::advertise(const port_config& port, const ip_address& to, const 
 
 /// A switch that snoops MLD passes a group only to ports that have reported it, and ND is addressed to groups.
 void advertiser::report_groups(const port_config& port) noexcept {
-  const auto& duties = port.duties;
-  std::array<ip_address, 4 + max_port_addresses + max_shared_addresses> groups;
-  std::size_t count = 0;
-  const auto listen_for = [&](const ip_address& own) {
-    if (!own.is_v4())
-      groups[count++] = solicited_node_multicast(own);
-  };
-  groups[count++] = link_group(2); // all routers
-  if (!duties.shared.empty())
-    groups[count++] = link_group(0x12); // VRRP
-  if (!duties.dhcp_servers.empty())
-    groups[count++] = link_group(2, 1); // DHCP relays and servers
-  listen_for(*duties.link_local);
-  for (const auto& own : port.addresses)
-    listen_for(own.address);
-  std::ranges::for_each(duties.shared, listen_for);
-  send(port, [&](packet& frame) {
-    return write_listener_report(frame, *duties.link_local, port.mac, std::span{groups}.first(count));
-  });
+  const port_groups groups{port};
+  send(port,
+       [&](packet& frame) { return write_listener_report(frame, *port.duties.link_local, port.mac, groups.all()); });
 }
 
 void advertiser::expire() noexcept {
