@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
+#include <charconv>
 
 namespace glocal::node {
 namespace {
@@ -50,6 +51,27 @@ flow_listing::flow_listing(store::table of, api_query& query) : of_{of} {
       throw api_refusal{400, "'count' must be 'by_path'"};
     counts_ = true;
   }
+  if (of == store::table::flows)
+    take_conditions(query);
+}
+
+void flow_listing::take_conditions(api_query& query) {
+  if (auto given = query.extract("service"))
+    service_ = std::move(given.mapped());
+  if (auto given = query.extract("initiator"))
+    initiator_ = std::move(given.mapped());
+  if (const auto given = query.extract("tenant")) {
+    const auto& text = given.mapped();
+    const auto* end = text.data() + text.size();
+    if (const auto read = std::from_chars(text.data(), end, tenant_.emplace());
+        read.ec != std::errc{} || read.ptr != end)
+      throw api_refusal{400, "'tenant' must be a tenant's number"};
+  }
+}
+
+bool flow_listing::meets_conditions(const model::flow_record& flow) const {
+  return (!service_ || service_ == flow.service) && (!initiator_ || initiator_ == flow.initiator) &&
+         (!tenant_ || tenant_ == flow.tenant);
 }
 
 bool flow_listing::selects(const five_tuple& tuple, const std::optional<five_tuple>& original,
@@ -74,7 +96,7 @@ bool flow_listing::take(const five_tuple& tuple, const std::optional<five_tuple>
 void flow_listing::add(std::string_view value, store::revision version) {
   if (of_ == store::table::flows) {
     const auto flow = model::decode<model::flow_record>(value);
-    if (!flow || !take(flow->forward, std::nullopt, flow->path))
+    if (!flow || !meets_conditions(*flow) || !take(flow->forward, std::nullopt, flow->path))
       return;
     object_writer row{rows_};
     row.add("initiator", flow->initiator);

@@ -4,6 +4,7 @@
 //
 // Pure value.
 
+#include "actors/model/model.hpp"
 #include "base/net.hpp"
 #include "node/http/http_api.hpp"
 #include "store/api/types.hpp"
@@ -23,7 +24,7 @@ namespace glocal::node {
 
 class flow_listing {
 public:
-  /// Takes `contains`, `path`, `sources`, `tuples` and `count` out of the query. Throws api_refusal 400.
+  /// Takes what selects and counts rows out of the query. Throws api_refusal 400.
   /// REQUIRES: `of` is flows or translations.
   flow_listing(store::table of, api_query& query);
 
@@ -34,6 +35,8 @@ public:
   [[nodiscard]] std::string text(nlohmann::json besides) const;
 
 private:
+  void take_conditions(api_query& query);
+  [[nodiscard]] bool meets_conditions(const model::flow_record& flow) const;
   /// Whether the row is to be listed; else it is counted, if it is selected.
   [[nodiscard]] bool take(const five_tuple& tuple, const std::optional<five_tuple>& original, std::uint32_t path);
   [[nodiscard]] bool selects(const five_tuple& tuple, const std::optional<five_tuple>& original,
@@ -45,6 +48,9 @@ private:
   std::vector<ip_prefix> sources_;
   /// Canonical.
   std::set<five_tuple> tuples_;
+  /// A flow must have each of these that is given.
+  std::optional<std::string> service_, initiator_;
+  std::optional<model::tenant_id> tenant_;
   bool counts_ = false;
 
   std::string rows_;

@@ -40,6 +40,17 @@ TEST_CASE("a listing has the flows that fit any part of its query") {
   CHECK(tuples_selected({{"contains", "icmp6"}, {"path", "0000a6"}}) == tuples{dns, ping});
 }
 
+TEST_CASE("a listed flow has the service, the initiator and the tenant that the query names") {
+  using tuples = std::vector<std::string>;
+  const api_query fitting{{"service", "web"}, {"initiator", "home"}, {"tenant", "7"}, {"path", "000004"}};
+  CHECK(tuples_selected(fitting) == tuples{web, ping});
+  for (const auto* name : {"service", "initiator", "tenant"}) {
+    auto query = fitting;
+    query[name] = "0";
+    CHECK(tuples_selected(query).empty());
+  }
+}
+
 TEST_CASE("a listed flow has its fields, and a label stays text") {
   const auto answer = flows_listed({{"contains", ":80"}});
   const nlohmann::json flow{{"tuple", web},
@@ -68,8 +79,12 @@ TEST_CASE("a translation is found by either of its tuples") {
 }
 
 TEST_CASE("a selection that can't be read is refused by its name") {
-  for (const auto& [name, value] : std::vector<std::pair<std::string, std::string>>{
-           {"path", "4"}, {"sources", ""}, {"sources", "10.1.0.7,"}, {"tuples", "10.1.0.7"}, {"count", "all"}})
+  for (const auto& [name, value] : std::vector<std::pair<std::string, std::string>>{{"path", "4"},
+                                                                                    {"sources", ""},
+                                                                                    {"sources", "10.1.0.7,"},
+                                                                                    {"tuples", "10.1.0.7"},
+                                                                                    {"count", "all"},
+                                                                                    {"tenant", "-1"}})
     CHECK_THROWS_WITH(flows_listed({{name, value}}), Catch::Contains(name));
 }
 

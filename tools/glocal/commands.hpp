@@ -2,9 +2,12 @@
 // The commands of `glocal`, each a function from its options to an exit code. Results go to standard output, progress
 // and errors to standard error.
 
+#include "base/net.hpp"
+
 #include <chrono>
 #include <cstdint>
 #include <filesystem>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -70,7 +73,13 @@ struct view_options {
 int status(const view_options& options);
 int chain_list(const view_options& options);
 int chain_show(const view_options& options, const std::string& id);
-int flow_list(const view_options& options);
+/// A flow must fit all that is given.
+struct flow_filter {
+  std::string service, edge;
+  std::optional<std::uint32_t> tenant;
+  std::optional<ip_prefix> source;
+};
+int flow_list(const view_options& options, const flow_filter& wanted);
 /// @param text part of the flow's 5-tuple as `flow ls` shows it.
 int flow_show(const view_options& options, const std::string& text);
 

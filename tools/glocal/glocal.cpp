@@ -1,5 +1,6 @@
 // glocal: the command line. Parses, dispatches, nothing else.
 
+#include "node/config/config_names.hpp"
 #include "node/config/config_report.hpp"
 #include "tools/glocal/catalogue/catalogue.hpp"
 #include "tools/glocal/cluster/clusters.hpp"
@@ -209,10 +210,28 @@ int main(int argc, char** argv) {
   auto* flow =
       command(app, "flow", "Show the flows in the global state", "  glocal flow ls\n  glocal flow show 10.1.0.7:51514");
   flow->require_subcommand(1);
-  sub = command(*flow, "ls", "List the flows, 250,000 at most", "  glocal flow ls\n  glocal flow ls -o json");
+  sub = command(*flow, "ls", "List the flows, or those that fit all options",
+                "  glocal flow ls\n  glocal flow ls --service web --source 10.1.0.0/24 -o json");
   add_cluster(sub, view.cluster);
   add_format(sub, view.format);
-  sub->callback([&] { result = flow_list(view); });
+  flow_filter listed;
+  const auto check_name = [](const std::string& given) -> std::string {
+    return glocal::node::is_name(given) ? "" : "it must be a name of the cluster file";
+  };
+  sub->add_option("--service", listed.service, "of this service")->check(check_name)->option_text("NAME");
+  sub->add_option("--edge", listed.edge, "that this edge has decided")->check(check_name)->option_text("NAME");
+  sub->add_option("--tenant", listed.tenant, "of this tenant")->option_text("ID");
+  sub->add_option_function<std::string>(
+         "--source",
+         [&](const std::string& given) {
+           const auto prefix = glocal::parse_prefix(given);
+           if (!prefix)
+             throw CLI::ValidationError{"--source", "it must be an address, or a prefix like 10.1.0.0/24"};
+           listed.source = *prefix;
+         },
+         "from this address or prefix")
+      ->option_text("PREFIX");
+  sub->callback([&] { result = flow_list(view, listed); });
   sub = command(*flow, "show", "Show the flows of an address or port, with their chains",
                 "  glocal flow show 10.1.0.7:51514\n  glocal flow show 203.0.113.9\n"
                 "  glocal flow show 'tcp 10.1.0.7:51514 > 203.0.113.9:80'");

@@ -230,14 +230,38 @@ except TimeoutError: print("nothing")
             self.assertEqual(done.stdout, "")
         self.glocal("down")
 
-    def test_of_more_flows_than_are_listed_each_is_counted_and_found(self):
+    def test_of_more_flows_than_a_search_keeps_each_is_listed_counted_and_found(self):
         flows = [{"tuple": f"flow {number:06}", "path": 4} for number in range(250_001)]
         (self.stub_dir / "sub-edge.json").write_text(json.dumps({"/api/v1/paths": {"paths": [{"id": 4}]}, "/api/v1/flows": {"flows": flows}}))
         self.up()
-        listed = self.glocal("flow", "ls", expect=7)
+        self.assertEqual(self.glocal("flow", "ls").stdout.count("flow "), 250_001)
+        listed = self.glocal("flow", "show", "flow", expect=7)
         self.assertEqual((listed.stdout.count("flow "), "there are more flows" in listed.stderr), (250_000, True))
         self.assertIn("flow 250000", self.glocal("flow", "show", "250000").stdout)
         self.assertIn("250001", self.glocal("chain", "ls").stdout)
+        self.glocal("down")
+
+    def test_a_long_list_has_each_flow_once_and_keeps_what_came_before_the_store_failed(self):
+        flows = [{"tuple": f"flow {number:06}", "tenant": 0, "path": 4} for number in range(12_000)]
+        last = flows[-1]["tuple"]
+        pages = {"/api/v1": {}, "/api/v1/paths": {"paths": [{"id": 4, "instances": ["nat"]}]},
+                 "/api/v1/instances": {"instances": [{"name": "nat", "rewrites": True}]},
+                 "/api/v1/translations": {"translations": [{"instance": "nat", "tenant": 0, "original": last, "tuple": "public"}]},
+                 "/api/v1/counters": {"flows": 1},
+                 "/api/v1/flows/usage": {"flows": [{"tuple": last, "tenant": 0, "age_s": 3, "packets": 77}]},
+                 "/api/v1/flows": {"flows": flows[:11_000], "continuation": "2"},
+                 "/api/v1/flows?continuation=2": {"flows": flows[11_000:11_500], "continuation": "3"},
+                 "/api/v1/flows?continuation=3": {"flows": flows[11_500:], "continuation": "4"},
+                 "/api/v1/flows?continuation=4": {"status": 504, "error": "no answer in time"}}
+        (self.stub_dir / "sub-edge.json").write_text(json.dumps(pages))
+        self.up()
+        listed = json.loads(self.glocal("flow", "ls", "-o", "json", expect=7).stdout)["flows"]
+        self.assertEqual([flow["tuple"] for flow in listed], [flow["tuple"] for flow in flows])
+        self.assertEqual((listed[-1]["usage"]["packets"], listed[-1]["translations"]), (77, [{"instance": "nat", "tuple": "public"}]))
+        shown = self.glocal("flow", "ls", expect=7)
+        self.assertIn("no node can read the store", shown.stderr)
+        self.assertEqual((shown.stdout.count("FLOW"), shown.stdout.count("\n")), (1, 12_001))
+        self.assertRegex(shown.stdout.splitlines()[-1], r"flow 011999 .* 3 s +77 .* nat: public")
         self.glocal("down")
 
     def test_status_says_what_nodes_say_and_which_do_not_answer(self):

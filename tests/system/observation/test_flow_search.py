@@ -56,6 +56,11 @@ def test_a_wrong_query_is_refused(lab, name, value):
     assert name in lab.api("store1").request(f"flows/search?{name}={value}").json["error"]
 
 
+@pytest.mark.parametrize("option, value", [("--source", "10.1.0.7/24"), ("--service", "x" * 9000), ("--tenant", "red"), ("--edge", "")])
+def test_a_wrong_option_is_refused(lab, option, value):
+    assert option in lab.glocal.exits(2, "flow", "ls", option, value).stderr
+
+
 @pytest.fixture(params=["with_all_nodes", "without_the_api_of_one"])
 def any_reach(request, lab):
     socket = lab.run_directory / "store2.sock"
@@ -72,6 +77,10 @@ def test_commands_find_the_flows_that_a_scan_has(lab, any_reach):
 
     flows, translations = scanned(lab, "flows"), {row["original"]: row["tuple"] for row in scanned(lab, "translations")}
     same(["flow", "ls"], lambda _: True)
+    same(["flow", "ls", "--service", "datagrams", "--edge", "sub-edge", "--tenant", 0, "--source", FEW],
+         lambda flow: f" {FEW}:" in flow["tuple"])
+    for option in ("--service", "web"), ("--edge", "dc1"), ("--tenant", 1), ("--source", "fd00::/8"):
+        assert lab.glocal.json("flow", "ls", *option) == {"flows": []}
     same(["subscriber", "show", FEW], lambda flow: f" {FEW}:" in flow["tuple"])
     same(["chain", "show", flows[0]["path"]], lambda flow: flow["path"] == flows[0]["path"])
     same(["flow", "show", translations[flows[0]["tuple"]]], lambda flow: flow is flows[0])

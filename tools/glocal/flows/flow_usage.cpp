@@ -7,25 +7,13 @@
 
 #include <algorithm>
 #include <map>
-#include <unordered_map>
+#include <ranges>
 
 namespace glocal::cli {
 namespace {
 
 constexpr std::array<const char*, 4> usage_counts{"packets", "bytes", "reply_packets", "reply_bytes"};
-
-/// A flow is counted at two edges after its host has moved, for example.
-void add_counted(nlohmann::json& usage, const nlohmann::json& counted) {
-  if (const auto& age = at(counted, {"age_s"}); age.is_number())
-    usage["age_s"] = std::max(usage.value("age_s", 0.0), age.get<double>());
-  for (const auto* name : usage_counts)
-    if (const auto& count = at(counted, {name}); count.is_number_unsigned())
-      usage[name] = usage.value(name, std::uint64_t{0}) + count.get<std::uint64_t>();
-}
-
-std::string tenant_and_tuple(const nlohmann::json& flow) {
-  return cell(at(flow, {"tenant"})) + ' ' + cell(at(flow, {"tuple"}));
-}
+constexpr std::chrono::seconds for_a_large_table{15};
 
 /// Queries that name each of the flows once.
 std::vector<std::string> usage_lookups(const nlohmann::json& flows) {
@@ -64,30 +52,66 @@ counting_edges edges_to_ask(const node::cluster_state& state, std::size_t wanted
 
 } // namespace
 
-void add_usage(const node::cluster_state& state, nlohmann::json& flows) {
+void usage_book::read(const node::cluster_state& state, const nlohmann::json& flows) {
   constexpr std::size_t most_listed_quickly = 10'000;
-  constexpr std::chrono::seconds for_a_large_table{15};
-  std::unordered_map<std::string, nlohmann::json*> by_name{flows.size()};
-  for (auto& flow : flows)
-    by_name[tenant_and_tuple(flow)] = &flow;
+  const auto timeout = flows.size() > most_listed_quickly ? for_a_large_table : answer_patience;
   progress shown;
-  const auto ask = [&](std::vector<std::string>& nodes, const std::string& query) {
-    shown.show("asking the edges for their counts");
-    for (const auto& one : ask_nodes(state, nodes, "/api/v1/flows/usage" + query, {},
-                                     flows.size() > most_listed_quickly ? for_a_large_table : answer_patience)) {
-      if (!one.is_given())
-        std::erase(nodes, one.node);
-      for (const auto& counted : list(at(one.body, {"flows"})))
-        if (const auto known = by_name.find(tenant_and_tuple(counted));
-            known != by_name.end() && counted.contains("age_s"))
-          add_counted(*known->second->emplace("usage", nlohmann::json::object()).first, counted);
-    }
-  };
   auto edges = edges_to_ask(state, flows.size());
-  ask(edges.listing, "");
-  if (!edges.looking_up.empty())
-    for (const auto& query : usage_lookups(flows))
-      ask(edges.looking_up, query);
+  ask(state, edges.listing, "", timeout);
+  if (edges.looking_up.empty())
+    return;
+  for (const auto& query : usage_lookups(flows)) {
+    shown.show("asking the edges for their counts");
+    ask(state, edges.looking_up, query, timeout);
+  }
+}
+
+void usage_book::read_all(const node::cluster_state& state) {
+  /// An answer takes up to 200 MB while it is read.
+  constexpr std::size_t edges_at_once = 4;
+  constexpr std::size_t any_number = 1'000'000'000;
+  progress shown;
+  for (const auto& some : edges_to_ask(state, any_number).listing | std::views::chunk(edges_at_once)) {
+    shown.show("asking the edges for their counts");
+    auto edges = std::ranges::to<std::vector>(some);
+    ask(state, edges, "", for_a_large_table);
+  }
+}
+
+void usage_book::ask(const node::cluster_state& state, std::vector<std::string>& edges, const std::string& query,
+                     std::chrono::seconds timeout) {
+  for (const auto& one : ask_nodes(state, edges, "/api/v1/flows/usage" + query, {}, timeout)) {
+    if (!one.is_given())
+      std::erase(edges, one.node);
+    for (const auto& counted : list(at(one.body, {"flows"})))
+      add(counted);
+  }
+}
+
+/// A flow is counted at two edges after its host has moved, for example.
+void usage_book::add(const nlohmann::json& counted) {
+  const auto& age = at(counted, {"age_s"});
+  if (!age.is_number())
+    return;
+  auto& its = by_flow_[tenant_and_tuple(counted)];
+  its.age_s = std::max(its.age_s, age.get<double>());
+  for (const auto& [name, sum] : std::views::zip(usage_counts, its.counts))
+    if (const auto& count = at(counted, {name}); count.is_number_unsigned())
+      sum += count.get<std::uint64_t>();
+}
+
+void usage_book::add_to(nlohmann::json& flow) const {
+  const auto known = by_flow_.find(tenant_and_tuple(flow));
+  if (known == by_flow_.end())
+    return;
+  auto& out = flow["usage"];
+  out["age_s"] = known->second.age_s;
+  for (const auto& [name, sum] : std::views::zip(usage_counts, known->second.counts))
+    out[name] = sum;
+}
+
+std::string tenant_and_tuple(const nlohmann::json& flow) {
+  return cell(at(flow, {"tenant"})) + ' ' + cell(at(flow, {"tuple"}));
 }
 
 std::vector<std::string> usage_cells(const nlohmann::json& flow) {

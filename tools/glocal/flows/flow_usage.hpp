@@ -5,14 +5,41 @@
 
 #include <nlohmann/json.hpp>
 
+#include <array>
+#include <chrono>
+#include <cstdint>
 #include <string>
+#include <unordered_map>
 #include <vector>
 
 namespace glocal::cli {
 
-/// Gives each flow that an edge has counted the member "usage". An edge that does not answer is left out.
-/// Cost: for more than a few flows, each edge reads its whole table.
-void add_usage(const node::cluster_state& state, nlohmann::json& flows);
+/// What edges have counted. An edge that does not answer is left out.
+class usage_book {
+public:
+  /// Cost: for more than a few flows, each edge reads its whole table.
+  void read(const node::cluster_state& state, const nlohmann::json& flows);
+  /// As many flows of each edge as it lists (docs/api.md).
+  void read_all(const node::cluster_state& state);
+  /// Gives the flow the member "usage", if an edge has counted it.
+  void add_to(nlohmann::json& flow) const;
+
+private:
+  struct usage {
+    double age_s = 0;
+    std::array<std::uint64_t, 4> counts{};
+  };
+
+  /// Takes those that do not answer out of `edges`.
+  void ask(const node::cluster_state& state, std::vector<std::string>& edges, const std::string& query,
+           std::chrono::seconds timeout);
+  void add(const nlohmann::json& counted);
+
+  std::unordered_map<std::string, usage> by_flow_;
+};
+
+/// What tells a listed flow from all others.
+[[nodiscard]] std::string tenant_and_tuple(const nlohmann::json& flow);
 
 inline const std::vector<std::string> usage_columns{"AGE", "PACKETS", "BYTES", "REPLY PACKETS", "REPLY BYTES"};
 /// One for each of these.

@@ -6,6 +6,8 @@
 #include "tools/glocal/answers.hpp"
 #include "tools/glocal/cluster/clusters.hpp"
 #include "tools/glocal/flows/flow_search.hpp"
+#include "tools/glocal/flows/flow_stream.hpp"
+#include "tools/glocal/flows/flow_table.hpp"
 #include "tools/glocal/flows/flow_usage.hpp"
 #include "tools/glocal/flows/translated_flows.hpp"
 #include "tools/glocal/flows/tuple_search.hpp"
@@ -15,6 +17,7 @@
 #include <iostream>
 #include <iterator>
 #include <map>
+#include <optional>
 #include <set>
 
 namespace glocal::cli {
@@ -28,14 +31,6 @@ constexpr std::size_t most_listed = 250'000;
 /// Of up to eight digits, in a target of 8 KiB at most.
 constexpr std::size_t tenants_together = 500;
 
-std::string arrows(const json& instances) {
-  std::string out;
-  for (const auto& one : list(instances))
-    if (one != "-") // of a branch that the path's flows do not take
-      out += (out.empty() ? "" : " > ") + (one == json("") ? "(bypassed)" : cell(one));
-  return out.empty() ? "-" : out;
-}
-
 /// The wanted records of a table's pages.
 class record_list {
 public:
@@ -47,6 +42,7 @@ public:
     return {[this] { clear(); }, [this](json& page) { return take(page); }};
   }
 
+  [[nodiscard]] std::size_t size() const noexcept { return records_.size(); }
   /// @param code of reading the pages.
   [[nodiscard]] listing finish(int code) && {
     if (is_cut_)
@@ -114,39 +110,46 @@ bool any(const json&) {
   return true;
 }
 
-} // namespace
-
-void print_flows(const json& flows, const json& paths) {
-  std::map<json, std::string> chains;
-  for (const auto& path : paths)
-    chains[at(path, {"id"})] = arrows(at(path, {"instances"}));
-  std::vector<std::string> header{"FLOW", "TENANT", "SERVICE", "INITIATOR", "PATH", "CHAIN"};
-  const bool is_translated = std::ranges::any_of(flows, [](const json& flow) { return flow.contains("translations"); });
-  const bool is_counted = std::ranges::any_of(flows, [](const json& flow) { return flow.contains("usage"); });
-  if (is_counted)
-    std::ranges::copy(usage_columns, std::back_inserter(header));
-  if (is_translated)
-    header.emplace_back("TRANSLATED");
-  const auto has_label = [](const json& flow) { return !flow.value("subscriber", "").empty(); };
-  const bool is_labelled = std::ranges::any_of(flows, has_label);
-  if (is_labelled)
-    header.emplace_back("SUBSCRIBER");
-  table out{header};
-  for (const auto& flow : flows) {
-    std::vector<std::string> row{
-        cell(at(flow, {"tuple"})),   cell(at(flow, {"tenant"})),
-        cell(at(flow, {"service"})), cell(at(flow, {"initiator"})),
-        cell(at(flow, {"path"})),    chains.try_emplace(at(flow, {"path"}), "-").first->second};
-    if (is_counted)
-      std::ranges::copy(usage_cells(flow), std::back_inserter(row));
-    if (is_translated)
-      row.push_back(translations_text(flow));
-    if (is_labelled)
-      row.push_back(has_label(flow) ? cell(at(flow, {"subscriber"})) : "-");
-    out.add(std::move(row));
-  }
-  std::cout << out.text();
+std::string query_of(const flow_filter& wanted) {
+  std::string out;
+  const auto add = [&](const char* name, const std::string& value) {
+    if (!value.empty())
+      out += (out.empty() ? "" : "&") + std::string{name} + '=' + query_value(value);
+  };
+  add("service", wanted.service);
+  add("initiator", wanted.edge);
+  add("tenant", wanted.tenant ? std::to_string(*wanted.tenant) : "");
+  add("sources", wanted.source ? to_string(*wanted.source) : "");
+  return out;
 }
+
+/// With their translations and counts. @param text that they were found by, if any.
+/// @return `no_match`, and no message, when there is nothing to show.
+int show_flows(const node::cluster_state& state, output format, const std::string& text, listing flows) {
+  if (flows.code == unreachable)
+    return flows.code;
+  const auto others = add_translations(state, text, flows);
+  usage_book usage;
+  usage.read(state, flows.records);
+  for (auto& flow : flows.records)
+    usage.add_to(flow);
+  auto code = flows.code;
+  const bool has_none = flows.records.empty() && others.empty();
+  if (format == output::json) {
+    json out{{"flows", std::move(flows.records)}};
+    if (!others.empty())
+      out["translations"] = others;
+    std::cout << dump(out, false);
+  } else {
+    const auto paths = list_paths(state);
+    code = worse(code, paths.code);
+    print_flows(flows.records, paths.records);
+    std::cout << (flows.records.empty() || others.empty() ? "" : "\n") << translations_table(others);
+  }
+  return has_none && code == done ? no_match : code;
+}
+
+} // namespace
 
 /// Whole tables take their time, and those who are asked after
 /// one that is not waited for would all read them too.
@@ -169,6 +172,10 @@ listing list_paths(const node::cluster_state& state, const record_filter& is_wan
   return std::move(found).finish(code);
 }
 
+listing list_paths(const node::cluster_state& state) {
+  return list_paths(state, any);
+}
+
 listing list_flows(const node::cluster_state& state, const std::string& selection, const record_filter& is_wanted) {
   return list_selected(state, "flows", selection, is_wanted);
 }
@@ -189,7 +196,7 @@ int chain_list(const view_options& options) {
   const auto found = find_running(options.cluster);
   if (!found.state)
     return found.code;
-  const auto paths = list_paths(*found.state, any);
+  const auto paths = list_paths(*found.state);
   if (paths.code == unreachable)
     return paths.code;
   if (options.format == output::json) {
@@ -206,7 +213,7 @@ int chain_list(const view_options& options) {
   table out{{"ID", "SERVICE", "CHAIN", "VERSION", "FLOWS"}};
   for (const auto& path : paths.records) {
     const auto& id = at(path, {"id"});
-    out.add({cell(id), cell(at(path, {"service"})), arrows(at(path, {"instances"})), cell(at(path, {"version"})),
+    out.add({cell(id), cell(at(path, {"service"})), chain_text(at(path, {"instances"})), cell(at(path, {"version"})),
              counted == done ? std::to_string(crossing[cell(id)]) : "-"});
   }
   std::cout << out.text();
@@ -235,41 +242,46 @@ int chain_show(const view_options& options, const std::string& id) {
     return flows.code;
   }
   std::cout << "path " << id << " of service " << cell(at(path, {"service"})) << ", version "
-            << cell(at(path, {"version"})) << "\n  " << arrows(at(path, {"instances"})) << "\n\n";
+            << cell(at(path, {"version"})) << "\n  " << chain_text(at(path, {"instances"})) << "\n\n";
   print_flows(flows.records, paths.records);
   return flows.code;
 }
 
-int flow_list(const view_options& options) {
-  return flow_show(options, "");
-}
-
-int flow_show(const view_options& options, const std::string& text) {
+int flow_list(const view_options& options, const flow_filter& wanted) {
+  /// More are printed as they come.
+  constexpr std::size_t most_sorted = 10'000;
   const auto found = find_running(options.cluster);
   if (!found.state)
     return found.code;
-  auto flows = find_flows(*found.state, text);
-  if (flows.code == unreachable)
-    return flows.code;
-  const auto others = add_translations(*found.state, text, flows);
-  add_usage(*found.state, flows.records);
-  auto code = flows.code;
-  const bool has_none = flows.records.empty() && others.empty();
-  if (options.format == output::json) {
-    json out{{"flows", std::move(flows.records)}};
-    if (!others.empty())
-      out["translations"] = others;
-    std::cout << dump(out, false);
-  } else {
-    const auto paths = list_paths(*found.state, any);
-    code = worse(code, paths.code);
-    print_flows(flows.records, paths.records);
-    std::cout << (flows.records.empty() || others.empty() ? "" : "\n") << translations_table(others);
-  }
-  if (!text.empty() && has_none && code == done) {
+  const record_filter all = any;
+  record_list first{"flows", "tuple", all};
+  std::optional<flow_stream> stream;
+  const auto take = [&](json& page) {
+    if (stream)
+      return !page["flows"].is_array() || stream->print(std::move(page["flows"]));
+    if (first.size() + list(at(page, {"flows"})).size() <= most_sorted)
+      return first.taker().take(page);
+    stream.emplace(*found.state, options.format);
+    auto flows = std::move(first).finish(done).records;
+    std::ranges::move(page["flows"], std::back_inserter(flows));
+    return stream->print(std::move(flows));
+  };
+  const auto searched = search_table(*found.state, "flows", query_of(wanted), {first.taker().begin, take});
+  if (stream)
+    return stream->finish(searched);
+  const auto code = show_flows(*found.state, options.format, "", std::move(first).finish(searched));
+  return code == no_match ? done : code;
+}
+
+int flow_show(const view_options& options, const std::string& text) {
+  if (text.empty())
+    return flow_list(options, {});
+  const auto found = find_running(options.cluster);
+  if (!found.state)
+    return found.code;
+  const auto code = show_flows(*found.state, options.format, text, find_flows(*found.state, text));
+  if (code == no_match)
     complain("no flow matches '" + text + "'");
-    return no_match;
-  }
   return code;
 }
 

@@ -23,6 +23,7 @@ using record_filter = std::function<bool(const nlohmann::json&)>;
 
 /// Cost: a read of the whole table.
 [[nodiscard]] listing list_paths(const node::cluster_state& state, const record_filter& is_wanted);
+[[nodiscard]] listing list_paths(const node::cluster_state& state);
 /// @param selection for the nodes (flow_search.hpp): it must leave all that is wanted.
 [[nodiscard]] listing list_flows(const node::cluster_state& state, const std::string& selection,
                                  const record_filter& is_wanted);
@@ -31,8 +32,5 @@ using record_filter = std::function<bool(const nlohmann::json&)>;
 /// Those with `text` in their tuples. A whole tuple is looked up, in either direction and for each tenant that has a
 /// path: table flows is not read for it.
 [[nodiscard]] listing find_flows(const node::cluster_state& state, const std::string& text);
-
-/// The table of `flow ls`, on standard output.
-void print_flows(const nlohmann::json& flows, const nlohmann::json& paths);
 
 } // namespace glocal::cli

@@ -9,7 +9,6 @@
 #include "tools/glocal/table.hpp"
 
 #include <algorithm>
-#include <map>
 #include <set>
 
 namespace glocal::cli {
@@ -37,13 +36,8 @@ std::vector<std::string> tuples_of(const std::set<connection>& connections) {
   return out;
 }
 
-std::set<json> rewriting_instances(const node::cluster_state& state) {
-  std::set<json> out;
-  const auto said = said_by_any(state, "instances");
-  for (const auto& instance : list(at(said, {"instances"})))
-    if (at(instance, {"rewrites"}) == true)
-      out.insert(at(instance, {"name"}));
-  return out;
+std::string name_at(const json& instance, const json& tenant, const std::string& original) {
+  return cell(instance) + ' ' + cell(tenant) + ' ' + original;
 }
 
 /// The translations that `text` names, and all that lead to or from them or the connections in `linked`, which gets
@@ -54,14 +48,16 @@ listing linked_translations(const node::cluster_state& state, const std::string&
     const auto tuple = cell(at(row, {"tuple"}));
     const bool is_named = whole && (whole->source_port == 0) == (whole->destination_port == 0)
                               ? tuple == to_string(*whole) || tuple == to_string(whole->reversed())
-                              : names_tuple(text, tuple);
+                              : !text.empty() && names_tuple(text, tuple);
     return is_named || linked.contains(connection_in(row)) || linked.contains(connection_in(row, "original"));
   };
   for (;;) {
     auto tuples = tuples_of(linked);
     if (whole)
       tuples.push_back(to_string(*whole));
-    const auto selection = "contains=" + query_value(text) + (tuples.empty() ? "" : '&' + query_list("tuples", tuples));
+    auto selection = tuples.empty() ? "" : query_list("tuples", tuples);
+    if (!text.empty())
+      selection += (selection.empty() ? "contains=" : "&contains=") + query_value(text);
     auto found = list_translations(state, selection, is_wanted);
     const auto before = linked.size();
     for (const auto& row : found.records) {
@@ -69,7 +65,7 @@ listing linked_translations(const node::cluster_state& state, const std::string&
       if (has_original(row))
         linked.insert(connection_in(row, "original"));
     }
-    if (text.empty() || linked.size() == before || found.code != done)
+    if (linked.size() == before || found.code != done)
       return found;
   }
 }
@@ -95,39 +91,80 @@ void add_original_flows(const node::cluster_state& state, const json& translatio
 
 } // namespace
 
-json add_translations(const node::cluster_state& state, const std::string& text, listing& flows) {
-  const auto rewriting = rewriting_instances(state);
-  if (rewriting.empty())
-    return json::array();
-  std::set<connection> linked;
-  for (const auto& flow : flows.records)
-    linked.insert(connection_in(flow));
-  const auto translations = linked_translations(state, text, linked);
-  if (!text.empty())
-    add_original_flows(state, translations.records, flows);
-  const auto paths = list_paths(state, [](const json&) { return true; });
-  flows.code = worse(flows.code, worse(translations.code, paths.code));
+std::set<json> rewriting_instances(const node::cluster_state& state) {
+  std::set<json> out;
+  const auto said = said_by_any(state, "instances");
+  for (const auto& instance : list(at(said, {"instances"})))
+    if (at(instance, {"rewrites"}) == true)
+      out.insert(at(instance, {"name"}));
+  return out;
+}
 
-  std::map<json, std::vector<json>> rewriters_on;
-  for (const auto& path : paths.records)
+translation_book::translation_book(const std::set<json>& rewriting, const json& paths) {
+  for (const auto& path : paths)
     for (const auto& instance : list(at(path, {"instances"})))
       if (rewriting.contains(instance))
-        rewriters_on[at(path, {"id"})].push_back(instance);
-  std::map<std::pair<json, connection>, json> made_of;
+        rewriters_on_[at(path, {"id"})].push_back(instance);
+}
+
+void translation_book::add(const json& translation) {
+  const auto original = cell(at(translation, {"original"}));
+  made_of_[name_at(at(translation, {"instance"}), at(translation, {"tenant"}), original)] =
+      cell(at(translation, {"tuple"}));
+}
+
+int translation_book::read_all(const node::cluster_state& state) {
+  const auto add_page = [this](const json& page) {
+    for (const auto& row : list(at(page, {"translations"})))
+      add(row);
+    return true;
+  };
+  return has_rewriters() ? search_table(state, "translations", "", {[] {}, add_page}) : done;
+}
+
+void translation_book::add_to(json& flow) const {
+  const auto rewriters = rewriters_on_.find(at(flow, {"path"}));
+  if (rewriters == rewriters_on_.end())
+    return;
+  auto tuple = cell(at(flow, {"tuple"}));
+  for (const auto& instance : rewriters->second) {
+    const auto made = made_of_.find(name_at(instance, at(flow, {"tenant"}), tuple));
+    if (made != made_of_.end())
+      tuple = made->second;
+    auto& added = flow["translations"].emplace_back();
+    added["instance"] = instance;
+    added["tuple"] = made != made_of_.end() ? tuple : "unknown";
+  }
+}
+
+json add_translations(const node::cluster_state& state, const std::string& text, listing& flows) {
+  const auto rewriting = rewriting_instances(state);
+  if (rewriting.empty() || (text.empty() && flows.records.empty()))
+    return json::array();
+  const auto paths = list_paths(state);
+  translation_book book{rewriting, paths.records};
+  listing translations{json::array()};
+  /// A request has no room for the tuples of more, and of their translations.
+  constexpr std::size_t few_flows = 25;
+  if (text.empty() && flows.records.size() > few_flows) {
+    translations.code = book.read_all(state);
+  } else {
+    std::set<connection> linked;
+    for (const auto& flow : flows.records)
+      linked.insert(connection_in(flow));
+    translations = linked_translations(state, text, linked);
+  }
+  if (!text.empty())
+    add_original_flows(state, translations.records, flows);
+  flows.code = worse(flows.code, worse(translations.code, paths.code));
+
   for (const auto& row : translations.records)
-    made_of[{at(row, {"instance"}), connection_in(row, "original")}] = at(row, {"tuple"});
+    book.add(row);
   std::set<connection> shown;
   for (auto& flow : flows.records) {
-    auto now = connection_in(flow);
-    for (const auto& instance : rewriters_on[at(flow, {"path"})]) {
-      const auto made = made_of.find({instance, now});
-      if (made != made_of.end()) {
-        now.second = made->second;
-        shown.insert(now);
-      }
-      flow["translations"].push_back(
-          json{{"instance", instance}, {"tuple", made != made_of.end() ? made->second : json("unknown")}});
-    }
+    book.add_to(flow);
+    for (const auto& made : list(at(flow, {"translations"})))
+      shown.emplace(at(flow, {"tenant"}), at(made, {"tuple"}));
   }
   auto others = json::array();
   std::ranges::copy_if(translations.records, std::back_inserter(others),

@@ -3,11 +3,40 @@
 
 #include "tools/glocal/flows/flows.hpp"
 
+#include <map>
+#include <set>
+#include <string>
+#include <unordered_map>
+#include <vector>
+
 namespace glocal::cli {
 
-/// Adds the flows that `text` names by a translated tuple. Gives each flow whose chain rewrites the member
-/// `translations`: for each such instance its name, and the `tuple` behind it or "unknown". Worsens the listing's code
-/// if a table can't be read.
+/// The names of the NATs and proxies.
+[[nodiscard]] std::set<nlohmann::json> rewriting_instances(const node::cluster_state& state);
+
+class translation_book {
+public:
+  translation_book(const std::set<nlohmann::json>& rewriting, const nlohmann::json& paths);
+
+  /// Whether any path has a NAT or a proxy.
+  [[nodiscard]] bool has_rewriters() const noexcept { return !rewriters_on_.empty(); }
+  /// Of a row of the table.
+  void add(const nlohmann::json& translation);
+  /// Adds the whole table. @return an exit code; the reason is printed.
+  [[nodiscard]] int read_all(const node::cluster_state& state);
+  /// Gives a flow whose chain rewrites the member `translations`: for each such instance its name, and the `tuple`
+  /// behind it or "unknown".
+  void add_to(nlohmann::json& flow) const;
+
+private:
+  /// By path, in the order of its chain.
+  std::map<nlohmann::json, std::vector<nlohmann::json>> rewriters_on_;
+  /// By instance, tenant and original tuple.
+  std::unordered_map<std::string, std::string> made_of_;
+};
+
+/// Adds the flows that `text` names by a translated tuple, and gives each flow its translations. Worsens the listing's
+/// code if a table can't be read.
 /// @param flows those that find_flows() has found for `text`.
 /// @return the translations that `text` names and that lead to no known flow.
 /// Cost: where an instance rewrites, a read of the whole table for each NAT or proxy of a chain, and one more.

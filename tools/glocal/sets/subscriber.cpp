@@ -4,6 +4,7 @@
 #include "tools/glocal/cells.hpp"
 #include "tools/glocal/cluster/clusters.hpp"
 #include "tools/glocal/flows/flow_search.hpp"
+#include "tools/glocal/flows/flow_table.hpp"
 #include "tools/glocal/flows/flows.hpp"
 #include "tools/glocal/sets/set_commands.hpp"
 #include "tools/glocal/table.hpp"

@@ -1,0 +1,84 @@
+#include "tools/glocal/flows/flow_table.hpp"
+
+#include "tools/glocal/cells.hpp"
+#include "tools/glocal/flows/flow_usage.hpp"
+#include "tools/glocal/flows/translated_flows.hpp"
+#include "tools/glocal/table.hpp"
+
+#include <iostream>
+#include <utility>
+
+namespace glocal::cli {
+namespace {
+
+bool has_label(const nlohmann::json& flow) {
+  const auto& label = at(flow, {"subscriber"});
+  return label.is_string() && !label.get_ref<const std::string&>().empty();
+}
+
+} // namespace
+
+flow_columns flow_columns::of(const nlohmann::json& flows) {
+  flow_columns out;
+  for (const auto& flow : flows) {
+    out.usage |= flow.contains("usage");
+    out.translations |= flow.contains("translations");
+    out.subscriber |= has_label(flow);
+  }
+  return out;
+}
+
+flow_table::flow_table(flow_columns columns, const nlohmann::json& paths) : columns_{columns} {
+  for (const auto& path : paths)
+    chains_[at(path, {"id"})] = chain_text(at(path, {"instances"}));
+}
+
+void flow_table::print(const nlohmann::json& flows) {
+  if (flows.empty())
+    return;
+  table out{header()};
+  for (const auto& flow : flows)
+    out.add(row_of(flow));
+  const auto text = out.text();
+  std::cout << std::string_view{text}.substr(std::exchange(has_header_, true) ? text.find('\n') + 1 : 0);
+}
+
+std::vector<std::string> flow_table::header() const {
+  std::vector<std::string> out{"FLOW", "TENANT", "SERVICE", "INITIATOR", "PATH", "CHAIN"};
+  if (columns_.usage)
+    out.append_range(usage_columns);
+  if (columns_.translations)
+    out.emplace_back("TRANSLATED");
+  if (columns_.subscriber)
+    out.emplace_back("SUBSCRIBER");
+  return out;
+}
+
+std::vector<std::string> flow_table::row_of(const nlohmann::json& flow) const {
+  std::vector<std::string> out;
+  for (const auto* member : {"tuple", "tenant", "service", "initiator", "path"})
+    out.push_back(cell(at(flow, {member})));
+  const auto chain = chains_.find(at(flow, {"path"}));
+  out.push_back(chain != chains_.end() ? chain->second : "-");
+  if (columns_.usage)
+    out.append_range(usage_cells(flow));
+  if (columns_.translations)
+    out.push_back(translations_text(flow));
+  if (columns_.subscriber)
+    out.push_back(has_label(flow) ? cell(at(flow, {"subscriber"})) : "-");
+  return out;
+}
+
+void print_flows(const nlohmann::json& flows, const nlohmann::json& paths) {
+  flow_table{flow_columns::of(flows), paths}.print(flows);
+}
+
+std::string chain_text(const nlohmann::json& instances) {
+  std::string out;
+  for (const auto& one : list(instances))
+    if (one != "-") // of a branch that the path's flows do not take
+      out += (out.empty() ? "" : " > ") + (one == nlohmann::json("") ? "(bypassed)" : cell(one));
+  return out.empty() ? "-" : out;
+}
+
+} // namespace glocal::cli
