@@ -18,9 +18,11 @@ endforeach()
 if(TARGET CAF::io)
   set_property(TARGET CAF::core PROPERTY INTERFACE_LINK_LIBRARIES Threads::Threads)
   set_property(TARGET CAF::io PROPERTY INTERFACE_LINK_LIBRARIES CAF::core)
-  # CAF 0.17 binds a reference to a null tuple in each function-based actor (detail/init_fun_factory.hpp). A null that is
-  # really used still ends in AddressSanitizer's report.
+  # CAF 0.17's headers are not written for this check. A null that is really used still ends in AddressSanitizer's report.
   if(GLOCAL_SANITIZE MATCHES "undefined")
     set_property(TARGET CAF::core PROPERTY INTERFACE_COMPILE_OPTIONS -fno-sanitize=null)
+  endif()
+  if(CMAKE_BUILD_TYPE STREQUAL Debug)
+    target_include_directories(CAF::core SYSTEM INTERFACE ${CMAKE_SOURCE_DIR}/runtime/caf_0_17)
   endif()
 endif()
