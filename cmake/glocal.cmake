@@ -34,7 +34,8 @@ add_compile_options(-fno-tree-slp-vectorize)
 # mold links a program of this tree in a fraction of a second; GNU ld takes several.
 find_program(GLOCAL_MOLD mold)
 if(GLOCAL_MOLD)
-  add_link_options(-fuse-ld=mold)
+  # That of Debian 13 can't read the script by which GCC adds libatomic, which nothing here needs.
+  add_link_options(-fuse-ld=mold -fno-link-libatomic)
 endif()
 if(GLOCAL_SANITIZE)
   set(CMAKE_UNITY_BUILD_BATCH_SIZE ${glocal_large_batch})
