@@ -8,6 +8,7 @@
 #include <cstring>
 #include <optional>
 #include <random>
+#include <utility>
 
 namespace glocal::runtime {
 namespace {
