@@ -92,7 +92,8 @@ def mask_length(eid):
 
 class TsharkTest(unittest.TestCase):
     def values(self, fields, name):
-        return [int(value, 0) for key, value in fields if key == name]
+        flags = {"False": "0", "True": "1"}  # as newer releases of tshark show them
+        return [int(flags.get(value, value), 0) for key, value in fields if key == name]
 
     def compare(self, ours, fields, fully):
         layers = [ours] + ([ours["message"]] if "message" in ours else [])
