@@ -85,6 +85,8 @@ struct tls_session::parts {
   openssl::session ssl;
   stream_ends ends;
   bool began = false;
+  /// OpenSSL allows no more reading or writing then, and 3.5 would answer it with another alert.
+  bool has_failed = false;
   /// Why the peer's certificate is not accepted; empty while it is.
   std::string objection;
 };
@@ -158,6 +160,8 @@ tls_session::~tls_session() = default;
 
 expected<byte_view, tls_error> tls_session::receive(byte_view& wire, std::span<std::byte> scratch, bytes& out) {
   auto& self = *parts_;
+  if (self.has_failed)
+    return unexpected{tls_error{tls_error::kind::failed, "its TLS session has failed"}};
   if (!self.began && !wire.empty()) {
     self.began = true;
     if (!looks_like_tls(wire))
@@ -190,6 +194,7 @@ expected<byte_view, tls_error> tls_session::receive(byte_view& wire, std::span<s
 
 tls_error tls_session::failure() {
   auto& self = *parts_;
+  self.has_failed = true;
   tls_error out{tls_error::kind::failed, {}};
   const auto code = ERR_peek_error();
   const int reason = ERR_GET_REASON(code);
@@ -216,7 +221,7 @@ tls_error tls_session::failure() {
 
 void tls_session::send(byte_view plain, bytes& out) {
   auto& self = *parts_;
-  if (plain.empty())
+  if (plain.empty() || self.has_failed)
     return;
   ERR_clear_error();
   self.ends.out = &out;
@@ -231,7 +236,7 @@ void tls_session::close(bytes& out) {
   auto& self = *parts_;
   ERR_clear_error();
   self.ends.out = &out;
-  if (established())
+  if (established() && !self.has_failed)
     SSL_shutdown(self.ssl.get());
   self.ends.out = nullptr;
   ERR_clear_error();
