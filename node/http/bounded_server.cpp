@@ -166,6 +166,8 @@ public:
   /// Of what follows the head, taken by the library.
   [[nodiscard]] std::size_t body_bytes() const { return consumed() - head_bytes_; }
   [[nodiscard]] bool has_head() const { return head_bytes_ > 0; }
+  /// Debian 13's library gives up a line of that length by itself, without an answer.
+  [[nodiscard]] bool has_endless_head() const { return !has_head() && consumed() >= most_bytes_; }
   [[nodiscard]] trouble what_was_wrong() const { return trouble_; }
 
   /// What has come and was not read.
@@ -459,7 +461,7 @@ bool bounded_server::serve(api_socket& connection) {
       return false;
     if (stream.what_was_wrong() == deadline_stream::trouble::late)
       say(connection, "408 Request Timeout", "the request did not arrive in time");
-    if (stream.what_was_wrong() == deadline_stream::trouble::too_large)
+    if (stream.what_was_wrong() == deadline_stream::trouble::too_large || (!answered && stream.has_endless_head()))
       stream.has_head() ? say(connection, "413 Payload Too Large", "the body is too large")
                         : say(connection, "431 Request Header Fields Too Large", "the request is too large");
     // A body that a refusal left unread would be taken for the next request.
