@@ -43,7 +43,7 @@ struct which_usage {
   dataplane::list_usage which;
 };
 struct usage_of_flows {
-  /// As many as `glocal flow ls` shows.
+  /// The limit of `GET /flows/usage` (docs/api.md).
   static constexpr std::size_t most_items = 250'000;
   std::vector<dataplane::flow_usage> items;
 };
