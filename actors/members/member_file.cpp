@@ -1,5 +1,6 @@
 #include "actors/members/member_file.hpp"
 
+#include "actors/members/line_reader.hpp"
 #include "base/escape.hpp"
 
 #include <algorithm>
@@ -11,73 +12,7 @@ namespace glocal::members {
 
 namespace {
 
-/// Also of a row of CSV, whose cells may have line breaks.
-constexpr std::size_t most_line_bytes = 1 << 20;
-
 using cell_list = std::vector<std::string>;
-
-/// Thrown within this file, about the line that is being read.
-struct line_problem {
-  std::string why;
-};
-
-class line_reader {
-public:
-  explicit line_reader(std::istream& file) : file_{file} {}
-
-  /// Without its end. False at the end of the file.
-  bool next(std::string& line) {
-    line.clear();
-    ++number_;
-    for (bool has_begun = false;; has_begun = true) {
-      if (rest_.empty() && !refill())
-        return has_begun && !line.empty();
-      if (std::exchange(follows_return_, false) && rest_.starts_with('\n'))
-        rest_.remove_prefix(1);
-      const auto end = static_cast<std::size_t>(
-          std::ranges::find_if(rest_, [](char each) { return each == '\n' || each == '\r'; }) - rest_.begin());
-      if (line.append(rest_.substr(0, end)).size() > most_line_bytes)
-        throw line_problem{"the line is longer than 1 MiB"};
-      const bool has_ended = end < rest_.size();
-      follows_return_ = has_ended && rest_[end] == '\r';
-      rest_.remove_prefix(end + (has_ended ? 1 : 0));
-      if (has_ended)
-        return true;
-    }
-  }
-  [[nodiscard]] std::size_t number() const noexcept { return number_; }
-
-private:
-  bool refill() {
-    const bool is_first = block_.empty();
-    block_.resize(std::size_t{64} << 10);
-    file_.read(block_.data(), static_cast<std::streamsize>(block_.size()));
-    if (file_.bad())
-      throw line_problem{"the file can't be read"};
-    rest_ = {block_.data(), static_cast<std::size_t>(file_.gcount())};
-    if (is_first)
-      check_beginning();
-    return !rest_.empty();
-  }
-
-  void check_beginning() {
-    if (rest_.starts_with("\x1f\x8b"))
-      throw line_problem{"the file is compressed; pipe it through zcat, and name - as the file"};
-    if (rest_.starts_with("PK\x03\x04") || rest_.starts_with("\xd0\xcf\x11\xe0"))
-      throw line_problem{"the file is a spreadsheet or an archive; save it as CSV"};
-    if (rest_.starts_with("\xff\xfe") || rest_.starts_with("\xfe\xff") ||
-        rest_.substr(0, 4).find('\0') != std::string_view::npos)
-      throw line_problem{"the file is in UTF-16 or UTF-32, or is no text; save it as UTF-8"};
-    if (rest_.starts_with("\xef\xbb\xbf"))
-      rest_.remove_prefix(3);
-  }
-
-  std::istream& file_;
-  std::string block_;
-  std::string_view rest_;
-  std::size_t number_ = 0;
-  bool follows_return_ = false;
-};
 
 /// The one of comma, semicolon and tab that a row has most often outside quotes.
 char separator_of(std::string_view row) {
