@@ -1,5 +1,7 @@
 #include "actors/members/member.hpp"
 
+#include "actors/members/line_label.hpp"
+#include "actors/members/member_errors.hpp"
 #include "base/escape.hpp"
 #include "dataplane/classify/member_table.hpp"
 #include "dataplane/classify/text/rule_text.hpp"
@@ -18,24 +20,8 @@ std::size_t byte_at(std::string_view bytes, std::size_t at) noexcept {
   return static_cast<unsigned char>(bytes[at]);
 }
 
-/// What a user mistyped is told back, but not at any length, and not as commands for a terminal.
-std::string in_quotes(std::string_view text) {
-  constexpr std::size_t most = 60;
-  std::string out = "'";
-  append_escaped(out, text.substr(0, most), escape_quotes::no);
-  return out + (text.size() > most ? "...'" : "'");
-}
-
 bool is_comment(std::string_view text) noexcept {
   return text == "#" || text.starts_with("# ");
-}
-
-std::string problem_of_address(std::string_view text, address_error why) {
-  if (why == address_error::host_bits_set)
-    return in_quotes(text) + " has bits set beyond its length; write the address alone, or its network";
-  if (why == address_error::prefix_too_long)
-    return in_quotes(text) + " has a prefix length beyond that of its address";
-  return in_quotes(text) + " is not an address or a prefix";
 }
 
 } // namespace
@@ -153,7 +139,7 @@ expected<member, std::string> parse_member(std::string_view text, std::string_vi
 
 expected<std::optional<member>, std::string> parse_line(std::string_view line) {
   line = trimmed(line);
-  if (line.empty() || line.starts_with('#'))
+  if (line.empty() || line.starts_with('#') || line.starts_with(';'))
     return std::optional<member>{};
   if (line.starts_with('@')) {
     const auto match = dataplane::parse_classbench_match(line);
@@ -163,17 +149,24 @@ expected<std::optional<member>, std::string> parse_line(std::string_view line) {
   }
   const auto gap = static_cast<std::size_t>(
       std::ranges::find_if(line, [](char each) { return each == ' ' || each == '\t'; }) - line.begin());
-  const auto label = trimmed(line.substr(gap));
-  auto read = parse_member(line.substr(0, gap), is_comment(label) ? std::string_view{} : label);
-  if (!read)
-    return unexpected{std::move(read.error())};
+  const auto text = line.substr(0, gap);
+  const auto label = gap == line.size() ? std::string_view{} : label_after(text, line.substr(gap));
+  auto read = parse_member(text, label.value_or(std::string_view{}));
+  if (!read || !label)
+    return unexpected{read ? label.error() : std::move(read.error())};
   return std::optional{std::move(*read)};
 }
 
 void append_line(std::string& to, record one) {
-  to += text_of(one.key);
-  if (!one.label.empty())
-    to.append(1, '\t').append(one.label);
+  const auto text = text_of(one.key);
+  to += text;
+  if (!one.label.empty()) {
+    to += '\t';
+    if (needs_quotes(text, one.label))
+      to.append(1, '"').append(one.label).append(1, '"');
+    else
+      to += one.label;
+  }
   to += '\n';
 }
 

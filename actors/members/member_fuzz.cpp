@@ -1,14 +1,33 @@
 // Any bytes as a list, as CSV and as a log of changes: they are refused with a cause, or give members that are written
-// and read back as the same.
+// and read back as the same. No line reads both as an address with a label and as a range or a mask.
 
+#include "actors/members/address_forms.hpp"
 #include "actors/members/member_file.hpp"
 #include "actors/members/member_list.hpp"
 
 #include <cstdlib>
 #include <cstring>
+#include <ranges>
 #include <sstream>
 
 using namespace glocal::members;
+
+namespace {
+
+void check_forms(std::string_view line) {
+  auto rest = line = trimmed(line);
+  const auto prefixes = take_addresses(rest);
+  if (!prefixes)
+    return;
+  const auto overlap = [](const auto& one, const auto& next) { return one >= next || one.overlaps(next); };
+  if (prefixes->empty() || prefixes->size() > 254 || std::ranges::adjacent_find(*prefixes, overlap) != prefixes->end())
+    std::abort();
+  if (const auto plain = parse_line(line); plain && *plain)
+    if (prefixes->size() != 1 || key_of(prefixes->front()) != (*plain)->key)
+      std::abort();
+}
+
+} // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string text{reinterpret_cast<const char*>(data), size};
@@ -28,6 +47,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     if (bad && (bad->line == 0 || bad->why.empty()))
       std::abort();
   }
+  for (const auto line : std::views::split(text, '\n'))
+    check_forms(std::string_view{line});
   (void)each_change(text, [&](bool is_added, record one) { is_added ? all.put(one) : all.erase(one.key); });
   return 0;
 }
@@ -37,6 +58,10 @@ extern "C" std::size_t glocal_fuzz_seed_input(std::size_t index, std::uint8_t* o
   constexpr std::array inputs{
       "10.1.0.7 alice\r\n# a comment\n2001:db8::/56\tbob\nsrc=10.0.0.0/8,proto=tcp,dport=80\n"sv,
       "\xef\xbb\xbfid;ip;v6\r\n\"a \"\"b\"\"\";10.1.0.7;2001:db8::1\r\n"sv,
+      "; drop\n10.0.0.1 - 10.0.0.9 a ; b\n10.0.0.1-9\n2001:db8::1 to 2001:db8::1:0\n10.0.*.*; c\n"sv,
+      "10.0.0.0 255.255.255.0\n10.0.0.0 / 0.0.0.255 # a\n10.0.0.0 mask 255.0.0.0\n10.0.0.1\t\"10.0.0.9\"\n"sv,
+      "#a, b\nTitle\nid,ip,v6\n\"; x\",\"10.0.0.1, 10.0.0.4-10.0.0.9\n10.1.0.0 255.255.0.0\",::1|::2\n#end\n"sv,
+      "#a\nCircuit ID,Device ID,IPv4,IPv6\n- 9,1,\"10.0.0.1,10.0.0.2\",2001:db8::/56\n2,2,,\n#3,3,10.0.0.3,\n"sv,
       "@10.1.0.0/16\t10.2.0.0/24\t0 : 65535\t80 : 80\t0x06/0xFF\t0x0002/0x0012\t\n"sv,
       "+\x04\x0a\x01\x00\x07\x20\x01x-\x04\x0a\x01\x00\x07\x20\x00"sv,
   };

@@ -1,28 +1,13 @@
 #include "actors/members/member_file.hpp"
 #include "actors/members/member_list.hpp"
+#include "actors/members/member_text_test.hpp"
 
 #include <catch2/catch.hpp>
 
 #include <random>
-#include <sstream>
 
 using namespace glocal;
 using namespace glocal::members;
-
-namespace {
-
-/// The members as a list, or `LINE: cause`.
-std::string read_as_list(const std::string& text, const csv_columns& columns = {}) {
-  std::istringstream file{text};
-  std::string out;
-  const auto bad = read_member_file(file, columns, [&](std::size_t, const member& one) {
-    append_line(out, one.view());
-    return true;
-  });
-  return bad ? std::to_string(bad->line) + ": " + bad->why : out;
-}
-
-} // namespace
 
 TEST_CASE("a list reads the same however its lines end, and whatever stands around them") {
   const auto text =
