@@ -1,23 +1,24 @@
 #include "node/sets/set_uploads.hpp"
 
+#include "actors/members/member_forms.hpp"
+
 namespace glocal::node {
 
 std::optional<members::bad_line> add_lines(members::member_list& to, std::string_view text) {
+  std::string conflict;
+  const members::member_sink add = [&](const members::member& one) {
+    const auto known = to.find(one.key);
+    if (!known || known->label.empty())
+      to.put(one.view());
+    else if (!one.label.empty() && one.label != known->label && conflict.empty())
+      conflict = members::text_of(one.key) + " has the label '" + one.label + "' here, and '" +
+                 std::string{known->label} + "' earlier";
+  };
   for (std::size_t number = 1; !text.empty(); ++number) {
     const auto end = std::min(text.find('\n'), text.size());
-    auto read = members::parse_line(text.substr(0, end));
+    if (const auto read = members::each_member_of_line(text.substr(0, end), add); !read || !conflict.empty())
+      return members::bad_line{number, read ? conflict : read.error()};
     text.remove_prefix(std::min(end + 1, text.size()));
-    if (!read)
-      return members::bad_line{number, std::move(read.error())};
-    const auto& one = *read;
-    if (!one)
-      continue;
-    const auto known = to.find(one->key);
-    if (!known || known->label.empty())
-      to.put(one->view());
-    else if (!one->label.empty() && one->label != known->label)
-      return members::bad_line{number, members::text_of(one->key) + " has the label '" + one->label + "' here, and '" +
-                                           std::string{known->label} + "' earlier"};
   }
   return {};
 }

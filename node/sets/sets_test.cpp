@@ -273,3 +273,11 @@ TEST_CASE("a member that an upload has with two labels is refused at the second"
   const auto bad = add_lines(list, "10.1.0.7 alice\n10.1.0.7\n10.1.0.7 alice\n10.1.0.7 bob\n");
   CHECK(bad.value_or(members::bad_line{}).line == 4);
 }
+
+TEST_CASE("an upload takes ranges and netmasks, and refuses a line that is ambiguous") {
+  members::member_list list;
+  const auto bad = add_lines(list, "10.1.0.1 - 10.1.0.3\n10.2.0.0 255.255.0.0 ; x\n10.3.0.1 10.3.0.2\n");
+  CHECK(bad.value_or(members::bad_line{}).line == 3);
+  CHECK(list.size() == 3);
+  CHECK(list.containing(parse_prefix("10.2.9.9").value()).size() == 1);
+}

@@ -71,8 +71,9 @@ void add_set_commands(CLI::App& app, int& result) {
       "  glocal set load kids kids.txt\n  glocal set load kids billing.csv --column ipv4 --column ipv6 --label-column "
       "customer\n"
       "  zcat acl1.gz | glocal set load acl -\n\n"
-      "A list has one member on each line: an address, a prefix or a match such as src=10.1.0.0/16,proto=tcp, and\n"
-      "then a label, if any. Exit code 7: the store has the set, and an edge not yet.");
+      "A list has on each line an address, a prefix, a range, a network with its netmask or a match such as\n"
+      "src=10.1.0.0/16,proto=tcp, and then a label, if any. LibreQoS's ShapedDevices.csv needs no --column.\n"
+      "Exit code 7: the store has the set, and an edge not yet.");
   sub->add_option("FILE", options.file, "a list, CSV or a ClassBench filter set; - is standard input")->required();
   sub->add_flag("--allow-empty", options.allows_empty, "a file without members empties the set");
 
@@ -83,7 +84,7 @@ void add_set_commands(CLI::App& app, int& result) {
       *set, "remove", "Remove members from a set, as one step",
       "  glocal set remove kids 10.1.0.7\n  glocal set remove kids --file cancelled.csv --column address");
   for (auto* each : {add, remove}) {
-    auto* named = each->add_option("MEMBER", options.members, "addresses, prefixes or matches");
+    auto* named = each->add_option("MEMBER", options.members, "addresses, prefixes, ranges or matches");
     each->add_option("--file,-f", options.file, "read them from a file, as 'set load' does")
         ->option_text("FILE")
         ->excludes(named);

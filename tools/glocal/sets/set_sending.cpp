@@ -1,5 +1,6 @@
 // set load, set add, set remove: reads members, sends them to one node in pieces, and waits for the edges.
 
+#include "actors/members/member_forms.hpp"
 #include "tools/glocal/cells.hpp"
 #include "tools/glocal/cluster/clusters.hpp"
 #include "tools/glocal/progress.hpp"
@@ -142,13 +143,14 @@ int set_send(const set_options& options, const std::string& verb) {
     return code;
   watch_signals();
   member_upload upload{*nodes, options.file.empty() ? "argument" : options.file};
-  for (const auto& text : options.members) {
-    const auto one = members::parse_member(text, options.label);
-    if (!one) {
-      complain(one.error());
+  for (std::size_t number = 0; const auto& text : options.members) {
+    ++number;
+    const auto read =
+        members::each_member_of_cell(text, options.label, [&](const members::member& one) { upload.add(number, one); });
+    if (!read) {
+      complain(read.error());
       return usage;
     }
-    upload.add(upload.count() + 1, *one);
   }
   if (!options.file.empty() && (code = upload_file(options, upload)) != done)
     return code;
