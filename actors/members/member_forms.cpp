@@ -59,6 +59,8 @@ expected<void, std::string> each_member_of_line(std::string_view line, const mem
   if (!prefixes)
     return unexpected{prefixes.error()};
   const auto form = line.substr(0, line.size() - rest.size());
+  if (rest.starts_with('/'))
+    return runs_on(line, form.size());
   const auto label = label_after(form, rest);
   if (!label)
     return unexpected{label.error()};
