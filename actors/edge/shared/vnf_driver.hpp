@@ -53,7 +53,7 @@ struct translation_report {
 
     bool operator==(const pair&) const = default;
   };
-  /// May have tuples that were not asked about.
+  /// May have tuples that were not asked about. Where several flows have had one tuple, the latest is last.
   std::vector<pair> pairs;
   /// Of a tuple that is not among them it may say more in a moment.
   bool may_follow = false;
@@ -85,6 +85,8 @@ public:
   translations(const std::string& /*instance*/, const std::vector<five_tuple>& /*translated*/) {
     return translation_report{};
   }
+  /// How many events of its instances' conntrack the driver has missed. Any thread; does not block.
+  [[nodiscard]] virtual std::uint64_t lost_conntrack_events() const { return 0; }
   /// Whether all that `start` made is still there. Any thread; asked several times a second, so it does not block.
   [[nodiscard]] virtual bool alive(const std::string& instance) const = 0;
   /// Any thread; does not block.

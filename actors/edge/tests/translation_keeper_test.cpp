@@ -29,8 +29,22 @@ public:
   translation_report report{.pairs = {}, .may_follow = true};
 };
 
+/// Stands for the flow exporter.
+caf::behavior note_records(caf::event_based_actor*, std::vector<std::string>* heard) {
+  return {[heard](const translations_recorded& news) {
+    for (const auto& each : news.items)
+      heard->push_back((each.until ? "end " : "begin ") +
+                       (each.what.original ? to_string(each.what.original->source) : "unknown"));
+  }};
+}
+
 struct world_with_keeper : world {
   static constexpr model::path_id path = 100;
+
+  world_with_keeper() {
+    e1.directory->add(edge_names::flow_exporter("e1"),
+                      simulation.own(simulation.system().spawn(note_records, &records)));
+  }
 
   void tell_keeper(const std::string& instance, model::tenant_id tenant = 0) {
     caf::anon_send(keeper, flows_translated{{{{tenant, outside, path}, instance}}});
@@ -45,6 +59,7 @@ struct world_with_keeper : world {
     return row.original ? to_string(*row.original) : "unknown";
   }
 
+  std::vector<std::string> records;
   five_tuple inside = *parse_five_tuple(connection);
   five_tuple outside = *parse_five_tuple("tcp 198.51.100.1:7000 > 203.0.113.9:80");
   std::shared_ptr<telling_driver> driver = std::make_shared<telling_driver>();
@@ -88,4 +103,29 @@ TEST_CASE("the end of a translation leaves the row that its instance's next edge
         model::encode(model::translation{"nat-1", "e2", w.path, 0, w.outside, w.inside}));
   w.tell_keeper("");
   CHECK(w.original() == connection);
+}
+
+TEST_CASE("a flow that ends before the function has answered is recorded with its original") {
+  world_with_keeper w;
+  std::vector<std::string> wanted{"end unknown"};
+  if (GENERATE(false, true)) {
+    w.driver->report.pairs = {{w.inside, w.outside}};
+    wanted = {"begin 10.1.0.7", "end 10.1.0.7"};
+  }
+  caf::anon_send(w.keeper, flows_translated{{{{0, w.outside, w.path}, "nat-1"}}});
+  w.tell_keeper("");
+  CHECK(w.records == wanted);
+  CHECK(w.original() == "no row");
+}
+
+TEST_CASE("each flow that has had a tuple between two questions is recorded, and the last one published") {
+  world_with_keeper w;
+  const auto next = *parse_five_tuple("tcp 10.1.0.8:4000 > 203.0.113.9:80");
+  w.driver->report.pairs = {{w.inside, w.outside}, {next, w.outside}};
+  const model::path_id former_path = w.path + GENERATE(0U, 1U);
+  caf::anon_send(w.keeper,
+                 flows_translated{{{{0, w.outside, former_path}, "nat-1"}, {{0, w.outside, former_path}, ""}}});
+  w.tell_keeper("nat-1");
+  CHECK(w.records == std::vector<std::string>{"begin 10.1.0.7", "end 10.1.0.7", "begin 10.1.0.8"});
+  CHECK(w.original() == to_string(next));
 }

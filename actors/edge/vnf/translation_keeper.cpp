@@ -56,29 +56,42 @@ void translation_keeper::take(const flows_translated::item& news) {
   const key which{news.flow.forward, news.flow.tenant};
   const auto known = entries_.find(which);
   if (news.instance.empty()) {
-    if (known != entries_.end()) {
-      if (!std::exchange(known->second.has_ended, true))
-        record(known->second, clock().now());
-      due_.insert(which);
-    }
+    if (known == entries_.end())
+      return;
+    known->second.hold = dataplane::no_hold;
+    if (known->second.awaits_answer)
+      known->second.early_end = clock().now();
+    else
+      end(which, known->second, clock().now());
     return;
   }
   auto& its = entries_[which];
   // On the same path it may come out of a further function, which has left it as it was.
   its.told_at = clock().now();
   if (known == entries_.end() || its.has_ended || its.row.path != news.flow.path) {
-    if (known != entries_.end() && !its.has_ended)
+    // The answer that is still to come names the former user too.
+    const bool will_be_named = its.awaits_answer && !its.row.original && its.row.instance == news.instance;
+    if (known != entries_.end() && !its.has_ended && !will_be_named)
       record(its, its.told_at);
     its.row = {news.instance, settings_.node, news.flow.path, which.second, which.first};
-    its.since = its.told_at;
+    if (!will_be_named)
+      its.since = its.told_at;
   }
   its.has_ended = its.is_answered = false;
+  its.awaits_answer = true;
+  its.early_end.reset();
   its.asked_until = clock().now() + question_timeout;
   questions_[its.row.instance].waiting.insert(which);
   if (news.hold != dataplane::no_hold)
     its.hold = news.hold;
   if (its.may_be_stored || its.hold != dataplane::no_hold)
     due_.insert(which);
+}
+
+void translation_keeper::end(const key& which, entry& its, std::chrono::steady_clock::time_point when) {
+  if (!std::exchange(its.has_ended, true))
+    record(its, when);
+  due_.insert(which);
 }
 
 void translation_keeper::look_later() {
@@ -121,18 +134,24 @@ void translation_keeper::take(const function_answered& answer) {
     note_error("cannot ask instance " + answer.instance + " for its translations: " + answer.failure);
   for (const auto& said : answer.report.pairs)
     learn(answer.instance, said);
-  send_records();
   auto& its = questions_[answer.instance];
   its.is_asked = false;
   for (const auto& which : answer.asked) {
     const auto known = entries_.find(which);
     if (known == entries_.end() || known->second.has_ended)
       continue;
-    if (!known->second.may_be_stored)
+    auto& asked = known->second;
+    if (!asked.may_be_stored)
       due_.insert(which);
-    if (answer.report.may_follow && !known->second.is_answered && clock().now() < known->second.asked_until)
+    if (its.waiting.contains(which)) // the switch has told of it again meanwhile
+      continue;
+    asked.awaits_answer = false;
+    if (asked.early_end)
+      end(which, asked, *asked.early_end);
+    else if (answer.report.may_follow && !asked.is_answered && clock().now() < asked.asked_until)
       its.waiting.insert(which);
   }
+  send_records();
   write_some();
   look_later();
 }
@@ -269,7 +288,9 @@ void translation_keeper::take_over_some() {
 }
 
 runtime::state_entries translation_keeper::state_summary() const {
-  return {{"translations", entries_.size()}, {"unwritten", due_.size()}};
+  return {{"translations", entries_.size()},
+          {"unwritten", due_.size()},
+          {"lost_conntrack_events", driver_->lost_conntrack_events()}};
 }
 
 } // namespace glocal::actors

@@ -6,7 +6,8 @@
 // does not, the row says that this is unknown. A row is written once the function has been asked, and no packet waits
 // for it. Only where the reply may come to any of several edges is it written at once, and the first packet held.
 //
-// The flow exporter, if there is one, hears when each translation begins and ends.
+// The flow exporter, if there is one, hears when each translation begins and ends. The end of a flow waits for the
+// function's answer, so that the shortest one has its original too.
 //
 // A new keeper takes over the rows that name its node, so that they outlive the former process's lease.
 
@@ -63,6 +64,10 @@ private:
     bool may_be_stored = false, has_ended = false;
     /// The function has named its original since the switch last told of it.
     bool is_answered = false;
+    /// The function has not answered at all since then.
+    bool awaits_answer = false;
+    /// Of its flow, if that was before the answer.
+    std::optional<std::chrono::steady_clock::time_point> early_end{};
     /// Of the packet that waits for the row's next write.
     dataplane::hold_id hold = dataplane::no_hold;
     /// When the switch last told of it, and when its present original began to have it.
@@ -75,6 +80,7 @@ private:
   };
 
   void take(const flows_translated::item& news);
+  void end(const key& which, entry& its, std::chrono::steady_clock::time_point when);
   void look_later();
   void look();
   void ask(const std::string& instance, questions& its);
