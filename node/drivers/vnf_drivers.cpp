@@ -5,13 +5,14 @@
 #include "base/os/net_device.hpp"
 #include "dataplane/southbound/path_program.hpp"
 #include "node/config/config_names.hpp"
+#include "node/drivers/conntrack_translations.hpp"
 #include "node/drivers/function_log.hpp"
 #include "node/drivers/image_driver.hpp"
 #include "node/drivers/memif_driver.hpp"
 #include "node/drivers/mirror_wire.hpp"
 #include "node/drivers/netns_driver.hpp"
 #include "node/drivers/static_driver.hpp"
-#include "node/drivers/translation_sources.hpp"
+#include "node/drivers/translations_command.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -216,11 +217,28 @@ void vnf_drivers::release_slot(const std::string& instance) {
 }
 
 void vnf_drivers::note_started(const instance_spec& spec, const started_instance& started) {
+  const bool has_namespace = !started.network_namespace.empty();
+  auto conntrack = has_namespace && spec.vnf_class.rewrites && spec.translations.empty()
+                       ? std::make_shared<conntrack_translations>(started.network_namespace, lost_conntrack_events_)
+                       : nullptr;
   const std::lock_guard lock{mutex_};
   auto& its = slots_[spec.name];
-  its.network_namespace = started.network_namespace;
-  its.translations = spec.translations;
+  its.translations = has_namespace ? spec.translations : "";
   its.is_mirror = spec.mode == model::vnf_mode::mirror;
+  if (conntrack)
+    conntracks_[spec.name].swap(conntrack);
+}
+
+std::shared_ptr<conntrack_translations> vnf_drivers::conntrack_of(const std::string& instance) const {
+  const std::lock_guard lock{mutex_};
+  const auto found = conntracks_.find(instance);
+  return found == conntracks_.end() ? nullptr : found->second;
+}
+
+void vnf_drivers::stop_following(const std::string& instance) {
+  const auto outlives_lock = conntrack_of(instance);
+  const std::lock_guard lock{mutex_};
+  conntracks_.erase(instance);
 }
 
 vnf_drivers::slot vnf_drivers::slot_of(const std::string& instance) const {
@@ -245,6 +263,7 @@ expected<actors::started_vnf, std::string> vnf_drivers::start(const model::vnf_i
   const auto record = hosted_ / instance.name;
   std::error_code seen_below;
   std::filesystem::remove(record, seen_below); // one that is half made has none
+  stop_following(instance.name);
   // Under another driver it had a namespace and cgroups of the same names.
   for (const auto& [driver, other] : backends_)
     if (other != backend->second && other.get() == backend_of(instance.name))
@@ -358,6 +377,7 @@ expected<void, std::string> vnf_drivers::stop(const std::string& instance) {
   const turn mine{*this, instance};
   std::error_code absent;
   std::filesystem::remove(hosted_ / instance, absent);
+  stop_following(instance);
   on_switch_.unplug(instance);
   remove_mirror_wire(instance);
   // Every backend is asked: the instance may have been started again under another driver.
@@ -381,11 +401,11 @@ expected<std::string, std::string> vnf_drivers::run(const std::string& instance,
 
 expected<actors::translation_report, std::string> vnf_drivers::translations(const std::string& instance,
                                                                             const std::vector<five_tuple>& translated) {
+  if (const auto conntrack = conntrack_of(instance))
+    return conntrack->ask(translated);
   const auto its = slot_of(instance);
-  if (its.network_namespace.empty())
-    return actors::translation_report{};
   if (its.translations.empty())
-    return ask_conntrack(its.network_namespace, translated);
+    return actors::translation_report{};
   const auto said =
       its.backend->run_inside(instance, its.translations, translation_questions(translated), translations_time);
   if (!said)
@@ -409,6 +429,7 @@ expected<void, std::string> vnf_drivers::stop_all(const std::set<std::string>& s
   std::error_code absent;
   for (const auto& record : std::filesystem::directory_iterator{hosted_, absent})
     if (!spared.contains(record.path().filename())) {
+      stop_following(record.path().filename());
       on_switch_.unplug(record.path().filename());
       remove_mirror_wire(record.path().filename());
       std::filesystem::remove(record, absent);

@@ -14,6 +14,7 @@
 #include "node/drivers/switch_arms.hpp"
 #include "node/drivers/vnf_backend.hpp"
 
+#include <atomic>
 #include <condition_variable>
 #include <filesystem>
 #include <map>
@@ -25,6 +26,7 @@
 
 namespace glocal::node {
 
+class conntrack_translations;
 class host_filter;
 class image_store;
 
@@ -64,6 +66,7 @@ public:
                                                        const std::string& input) override;
   [[nodiscard]] expected<actors::translation_report, std::string>
   translations(const std::string& instance, const std::vector<five_tuple>& translated) override;
+  [[nodiscard]] std::uint64_t lost_conntrack_events() const override { return lost_conntrack_events_; }
   [[nodiscard]] bool alive(const std::string& instance) const override;
   /// Also keeps the instance's log from growing.
   [[nodiscard]] actors::vnf_usage usage(const std::string& instance) const override;
@@ -81,7 +84,7 @@ private:
     std::uint32_t index = 0;
     const vnf_backend* backend = nullptr;
     /// These are set once it has started.
-    std::string network_namespace{}, translations{};
+    std::string translations{};
     bool is_mirror = false;
     /// Interrupts its start.
     std::stop_source start{std::nostopstate};
@@ -96,8 +99,12 @@ private:
   /// differ within a node.
   [[nodiscard]] slot take_slot(const std::string& instance, const vnf_backend& backend);
   void release_slot(const std::string& instance);
-  /// Completes the slot of an instance that has started.
+  /// Completes the slot of an instance that has started, and follows its conntrack if translations come from there.
   void note_started(const instance_spec& spec, const started_instance& started);
+  /// Null unless it is followed.
+  [[nodiscard]] std::shared_ptr<conntrack_translations> conntrack_of(const std::string& instance) const;
+  /// Before its namespace is removed, which the kernel frees only then.
+  void stop_following(const std::string& instance);
   /// Without a backend for an instance that has none.
   [[nodiscard]] slot slot_of(const std::string& instance) const;
   [[nodiscard]] std::filesystem::path log_of(const std::string& instance) const { return logs_ / (instance + ".log"); }
@@ -115,9 +122,12 @@ private:
   std::vector<actors::surviving_vnf> survivors_;
   /// By the driver's name. Two names may share a backend.
   const std::map<std::string, std::shared_ptr<vnf_backend>> backends_;
+  std::atomic<std::uint64_t> lost_conntrack_events_ = 0;
   /// Guards what follows.
   mutable std::mutex mutex_;
   std::map<std::string, slot> slots_;
+  /// Not in the slots: whoever drops the last copy waits for a thread.
+  std::map<std::string, std::shared_ptr<conntrack_translations>> conntracks_;
   /// Instances that are being started or stopped.
   std::set<std::string> in_hand_;
   std::condition_variable handed_back_;

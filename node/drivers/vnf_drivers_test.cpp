@@ -105,4 +105,25 @@ TEST_CASE("an instance whose arms have other addresses than the cluster file say
   REQUIRE(drivers.stop_all());
 }
 
+TEST_CASE("only the conntrack of a function that rewrites and has no command is followed, and only while it runs") {
+  const auto followers = [] {
+    return run_checked({.argv = {"sh", "-c", "grep -x conntrack /proc/$PPID/task/*/comm | wc -l"}}).value_or("");
+  };
+  vnf_drivers drivers{cluster_config{}, "/run/followed", started_filter()};
+  auto of = class_with_driver("netns");
+  REQUIRE(drivers.start(instance_named("fw-1"), of));
+  of.rewrites = true;
+  REQUIRE(drivers.start(instance_named("nat-1"), of));
+  of.translations = "sed 's/.*/udp 10.1.0.7:1 > 203.0.113.9:53 = &/'";
+  REQUIRE(drivers.start(instance_named("proxy-1"), of));
+  CHECK(followers() == "1\n");
+  const auto made = parse_five_tuple("udp 198.51.100.1:7000 > 203.0.113.9:53").value();
+  CHECK(drivers.translations("proxy-1", {made}).value().pairs.size() == 1);
+  CHECK(drivers.translations("nat-1", {made}).value().pairs.empty());
+  const bool stops_one = GENERATE(false, true);
+  REQUIRE((stops_one ? drivers.stop("nat-1") : drivers.stop_all()));
+  CHECK(followers() == "0\n");
+  REQUIRE(drivers.stop_all());
+}
+
 } // namespace glocal::node

@@ -1,6 +1,6 @@
 // What a class's `translations` command prints: any text leads to pairs that read the same when printed again.
 
-#include "node/drivers/translation_sources.hpp"
+#include "node/drivers/translations_command.hpp"
 
 #include <cstdlib>
 

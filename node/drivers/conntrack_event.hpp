@@ -1,0 +1,37 @@
+#pragma once
+// What the kernel's connection tracking says of its entries, and how that is read from ctnetlink's messages
+// (linux/netfilter/nfnetlink_conntrack.h). A function may send such messages too, so nothing in them is trusted.
+//
+// Threading: any thread.
+
+#include "base/net.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <span>
+
+namespace glocal::node {
+
+struct conntrack_entry {
+  /// Of the first packet as it came, and of the replies as they will come. An echo has its identifier as both ports.
+  five_tuple original, reply;
+  /// Tells it from an earlier entry with the same tuples.
+  std::uint32_t id = 0;
+  /// In which `reply` is unique.
+  std::uint16_t reply_zone = 0;
+
+  bool operator==(const conntrack_entry&) const = default;
+};
+
+struct conntrack_event {
+  conntrack_entry entry;
+  /// Or else it has begun, or is part of a dump.
+  bool has_ended = false;
+};
+
+/// Nothing unless it is a whole message about an entry of IPv4 or IPv6; of ICMP only echoes count.
+/// @param message with its netlink header, and aligned as that.
+[[nodiscard]] std::optional<conntrack_event> read_conntrack_event(std::span<const std::byte> message);
+
+} // namespace glocal::node

@@ -1,0 +1,224 @@
+// Needs namespaces: re-executes itself in new user, mount and network namespaces, so it has an ordinary user's rights.
+#include "node/drivers/conntrack_translations.hpp"
+
+#include "node/drivers/named_namespace.hpp"
+#include "node/process.hpp"
+#include "tests/support/own_namespaces.hpp"
+
+#include <catch2/catch.hpp>
+
+#include <format>
+
+namespace glocal::node {
+namespace {
+
+[[gnu::constructor]] void before_main(int argc, char** argv) {
+  enter_own_namespaces(argc, argv);
+}
+
+/// A namespace that translates what it sends to itself. TCP and UDP to port 9 get the public port 7000, and nobody
+/// listens there; UDP to port 10 keeps its port; port 11 is not translated.
+class loopback_nat {
+public:
+  static constexpr const char* name = "nat";
+
+  explicit loopback_nat(bool is_v6 = false)
+      : client_{is_v6 ? "fd00::7" : "10.1.0.7"}, public_{is_v6 ? "fd00::1" : "198.51.100.1"},
+        server_{is_v6 ? "fd00::9" : "203.0.113.9"} {
+    REQUIRE(create_namespace(name));
+    shell(std::format(R"(ip link set lo up && for each in {1} {2} {3}; do ip address add $each dev lo {5}; done &&
+      nft 'table {0} nat {{
+        chain out {{ type filter hook output priority raw; }}
+        chain post {{
+          type nat hook postrouting priority srcnat;
+          meta l4proto {{ tcp, udp }} th dport 9 snat to {4}:7000
+          meta l4proto {{ icmp, ipv6-icmp }} snat to {4}:7000
+          udp dport 10 snat to {2}
+        }}
+      }}')",
+                      is_v6 ? "ip6" : "ip", client_, public_, server_, bracketed(public_), is_v6 ? "nodad" : ""));
+  }
+  loopback_nat(const loopback_nat&) = delete;
+  loopback_nat& operator=(const loopback_nat&) = delete;
+  ~loopback_nat() { (void)delete_namespace(name); }
+
+  static void shell(const std::string& line) {
+    if (const auto done = run_checked({.argv = {"nsenter", "--net=" + namespace_path(name), "sh", "-c", line}}); !done)
+      FAIL(done.error().message);
+  }
+
+  /// From `count` ports, one after the other. Returns when each connection is refused, or each datagram sent.
+  void send(const std::string& protocol, int port, int to, int count = 1) const {
+    shell(std::format(R"sh(python3 -c "
+import socket
+for port in range({2}, {2} + {4}):
+    with socket.socket(socket.AF_INET{5}, socket.SOCK_{6}) as s:
+        s.bind(('{0}', port))
+        s.connect_ex(('{1}', {3})) or s.send(b'x')")sh",
+                      client_, server_, port, to, count, client_.contains(':') ? "6" : "",
+                      protocol == "tcp" ? "STREAM" : "DGRAM"));
+  }
+  void ping(int id) const { shell(std::format("ping -c 1 -e {} -I {} {}", id, client_, server_)); }
+
+  [[nodiscard]] five_tuple inside(const std::string& protocol, int port, int to) const {
+    return tuple(protocol, client_, port, to);
+  }
+  [[nodiscard]] five_tuple outside(const std::string& protocol, int port, int to) const {
+    return tuple(protocol, public_, port, to);
+  }
+
+private:
+  static std::string bracketed(const std::string& address) {
+    return address.contains(':') ? "[" + address + "]" : address;
+  }
+  [[nodiscard]] five_tuple tuple(const std::string& protocol, const std::string& source, int port, int to) const {
+    return parse_five_tuple(std::format("{} {}:{} > {}:{}", protocol, bracketed(source), port, bracketed(server_), to))
+        .value();
+  }
+
+  std::string client_, public_, server_;
+};
+
+using tuples = std::vector<five_tuple>;
+
+tuples originals_in(const std::vector<actors::translation_report::pair>& pairs) {
+  tuples out;
+  for (const auto& each : pairs)
+    out.push_back(each.original);
+  return out;
+}
+
+struct followed_nat : loopback_nat {
+  using loopback_nat::loopback_nat;
+
+  void follow(conntrack_follower_settings settings = {}) { translations.emplace(name, lost, settings); }
+  tuples users_of(const tuples& translated) {
+    const auto report = translations->ask(translated);
+    if (!report)
+      FAIL(report.error());
+    return originals_in(report->pairs);
+  }
+
+  std::atomic<std::uint64_t> lost = 0;
+  std::optional<conntrack_translations> translations;
+};
+
+/// The kernel's least, which holds two events or so.
+constexpr int tiny_buffer_bytes = 1;
+
+} // namespace
+
+TEST_CASE("each user of a public port is named once, in order, although the server has refused them at once") {
+  followed_nat nat{GENERATE(false, true)};
+  nat.follow();
+  nat.send("tcp", 4000, 9, 3);
+  nat.shell("test $(conntrack -C) = 0");
+  const auto asked = nat.outside("tcp", 7000, 9);
+  CHECK(nat.users_of({asked}) ==
+        tuples{nat.inside("tcp", 4000, 9), nat.inside("tcp", 4001, 9), nat.inside("tcp", 4002, 9)});
+  CHECK(nat.users_of({asked}).empty());
+  CHECK(nat.lost.load() == 0);
+}
+
+TEST_CASE("a translation is known for as long as its entry, and none is made up") {
+  followed_nat nat{GENERATE(false, true)};
+  nat.follow();
+  nat.send("udp", 4000, 9);
+  nat.send("udp", 4000, 11);
+  const tuples asked{nat.outside("udp", 7000, 9), nat.inside("udp", 4000, 11)};
+  CHECK(nat.users_of(asked) == tuples{nat.inside("udp", 4000, 9)});
+  CHECK(nat.users_of(asked) == tuples{nat.inside("udp", 4000, 9)});
+  nat.shell("conntrack -F");
+  CHECK(nat.users_of(asked).empty());
+}
+
+TEST_CASE("an echo is known by its translated identifier") {
+  const bool is_v6 = GENERATE(false, true);
+  followed_nat nat{is_v6};
+  nat.follow();
+  nat.ping(4000);
+  auto original = nat.inside("udp", 4000, 4000), translated = nat.outside("udp", 7000, 7000);
+  original.protocol = translated.protocol = is_v6 ? ip_protocol::icmp6 : ip_protocol::icmp;
+  CHECK(nat.users_of({translated}) == tuples{original});
+}
+
+TEST_CASE("a translation is known in any zone, unless another zone has the same") {
+  followed_nat nat;
+  nat.follow();
+  const auto direction = GENERATE(as<std::string>{}, "", "reply");
+  nat.shell("nft 'add rule ip nat out udp sport 4000 ct " + direction + " zone set 7'");
+  nat.send("udp", 4000, 9);
+  CHECK(nat.users_of({nat.outside("udp", 7000, 9)}) == tuples{nat.inside("udp", 4000, 9)});
+  nat.send("udp", 4001, 9);
+  CHECK(nat.users_of({nat.outside("udp", 7000, 9)}).empty());
+}
+
+TEST_CASE("an entry that was made between two followers is known to the second, and so is its end") {
+  followed_nat nat{GENERATE(false, true)};
+  nat.follow();
+  nat.translations.reset();
+  nat.send("udp", 4000, 9);
+  nat.follow();
+  CHECK(nat.users_of({nat.outside("udp", 7000, 9)}) == tuples{nat.inside("udp", 4000, 9)});
+  nat.shell("conntrack -F");
+  CHECK(nat.users_of({nat.outside("udp", 7000, 9)}).empty());
+}
+
+TEST_CASE("lost events are counted exactly, and a dump makes up for lost beginnings and ends") {
+  const loopback_nat nat{GENERATE(false, true)};
+  constexpr int flows = 500;
+  struct counting_listener final : conntrack_listener {
+    void began(const conntrack_entry&) override { ++events; }
+    void ended(const conntrack_entry&) override { ++events; }
+    void dump_began() override { entries = 0; }
+    void listed(const conntrack_entry&) override { ++entries; }
+    void dump_ended() override {}
+    int events = 0, entries = 0;
+  } heard;
+  auto follower = conntrack_follower::open(nat.name, {tiny_buffer_bytes, {}});
+  REQUIRE(follower);
+  REQUIRE(follower->read(heard));
+  nat.send("udp", 4000, 10, flows);
+  REQUIRE(follower->read(heard));
+  CHECK(heard.events < flows);
+  CHECK(heard.events + static_cast<int>(follower->take_lost()) == flows);
+  CHECK(heard.entries == flows);
+  CHECK_FALSE(follower->next_dump());
+
+  translation_table table;
+  for (const auto left : {flows, 0}) {
+    nat.shell("conntrack -F");
+    nat.send("udp", 4000, 10, left);
+    REQUIRE(follower->read(table));
+    table.set_time(translation_table::clock::now()); // long after its first time, so that nothing is awaited
+    CHECK(table.size() == static_cast<std::size_t>(left));
+  }
+}
+
+TEST_CASE("an answer after a flood waits for the dump, and so is complete") {
+  followed_nat nat;
+  nat.follow({.buffer_bytes = tiny_buffer_bytes});
+  constexpr int flows = 2000;
+  nat.send("udp", 4000, 10, flows);
+  tuples asked, originals;
+  for (int port = 4000; port < 4000 + flows; ++port) {
+    asked.push_back(nat.outside("udp", port, 10));
+    originals.push_back(nat.inside("udp", port, 10));
+  }
+  CHECK((nat.users_of(asked) == originals));
+  CHECK(nat.lost.load() > 0);
+}
+
+TEST_CASE("a question says why conntrack can't be followed, and tries again") {
+  std::atomic<std::uint64_t> lost = 0;
+  conntrack_translations translations{loopback_nat::name, lost};
+  const auto early = translations.ask({});
+  REQUIRE_FALSE(early);
+  CHECK_THAT(early.error(), Catch::Contains("network namespace nat"));
+  const loopback_nat nat;
+  nat.send("udp", 4000, 9);
+  CHECK(originals_in(translations.ask({nat.outside("udp", 7000, 9)}).value().pairs) ==
+        tuples{nat.inside("udp", 4000, 9)});
+}
+
+} // namespace glocal::node
