@@ -248,6 +248,10 @@ void add_instances(exposition& out, const records& all) {
   for (const auto* monitor : monitors)
     out.add({{"vnf", monitor->state.text("instance")}, {"class", monitor->state.text("class")}},
             std::uint64_t{monitor->state.flag("healthy")});
+  out.family("glocal_vnf_conntrack_events_lost_total", "counter",
+             "Events of the instances' conntrack that the edge missed; short connections then lack their original.");
+  for (const auto* keeper : of_kind(all, "translation keeper"))
+    out.add({}, keeper->state.number("lost_conntrack_events"));
 }
 
 void add_store(exposition& out, const records& all) {
