@@ -21,6 +21,11 @@ constexpr std::size_t most_at_an_edge = 8;
 /// Among so few a new one makes a difference at once. Of many, some are new at any time.
 constexpr std::size_t few_instances = 8;
 
+/// What digests have of a report. The processor time and memory of an idle function change too.
+auto digested(const model::instance_status& status) {
+  return std::tie(status.instance, status.healthy, status.flows, status.rate_pps);
+}
+
 /// The rows that a class of these candidates has for its edges, by key; none unless it is dealt.
 std::map<std::string, std::string> rows_by_edge(const std::string& vnf_class,
                                                 const std::vector<model::class_digest::candidate>& least_loaded_first) {
@@ -113,8 +118,10 @@ void digest_actor::on_status(const watch_event& event) {
     return;
   const bool has_failed = known != instances.end() && known->second.healthy && !status->healthy;
   const bool is_awaited = known == instances.end() && status->healthy && instances.size() < few_instances;
+  const bool is_news = known == instances.end() || digested(known->second) != digested(*status);
   instances.insert_or_assign(event.entry.key, std::move(*status));
-  mark(vnf_class, has_failed || is_awaited);
+  if (is_news)
+    mark(vnf_class, has_failed || is_awaited);
 }
 
 void digest_actor::on_instance(const watch_event& event) {
