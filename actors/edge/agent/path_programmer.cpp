@@ -216,6 +216,7 @@ void path_programmer::try_uncounted_paths(std::vector<model::path_id> unused) {
     commands_.submit(remove_path{.id = id, .unless_used = true});
     programmed_.erase(id);
     crossings_.erase(id);
+    crossed_.erase(id);
     last_tried_ = id;
   }
 }
@@ -309,6 +310,7 @@ void path_programmer::unprogram(model::path_id id, const counters& counted, bool
   used_lately_[id / 2 % used_lately_.size()].reset();
   programmed_.erase(id);
   crossings_.erase(id);
+  crossed_.erase(id);
 }
 
 bool path_programmer::program(const model::service_path& path) {
@@ -334,6 +336,7 @@ bool path_programmer::program(const model::service_path& path) {
   const set_path order{std::move(*compiled), context_.settings.accounts->of(path)};
   if (programmed_.insert_or_assign(path.id, programmed_path{order}).second)
     crossings_.put(path.id, path.instances);
+  crossed_.put(order.path, path.instances);
   look_for_idle_paths();
   commands_.submit(order);
   return true;

@@ -5,6 +5,7 @@
 // Flows and held packets wait here while their path is read from the store, or for an instance or a VLAN.
 // Threading: used only from within the switch agent.
 
+#include "actors/edge/agent/crossed_places.hpp"
 #include "actors/edge/agent/path_view.hpp"
 #include "actors/edge/agent/trace_recorder.hpp"
 #include "actors/edge/agent/vlan_allocator.hpp"
@@ -64,6 +65,7 @@ public:
   [[nodiscard]] bool knows_rewriting() const noexcept { return !rewriting_.empty(); }
   /// The paths that the switch has.
   [[nodiscard]] std::set<model::path_id> programmed() const;
+  [[nodiscard]] const crossed_places& crossed() const noexcept { return crossed_; }
   /// This edge's own flows that the switch will have when their paths are resolved, as flow_listed.
   [[nodiscard]] std::vector<dataplane::event> waiting_flows() const;
 
@@ -114,6 +116,7 @@ private:
   std::unordered_map<model::path_id, programmed_path> programmed_;
   /// Of those, as their rows are now.
   path_crossings crossings_;
+  crossed_places crossed_{context_};
   /// Some of those that are marked as used: a new flow's look among all took a twentieth of the actors' time.
   std::array<std::optional<model::path_id>, 2048> used_lately_;
   /// Paths in the switch that is_lost() is true of, and since when.

@@ -114,6 +114,8 @@ caf::behavior switch_agent::make_behavior() {
         wants_flows_ = true;
         ask_for_flows();
       },
+      [this](which_edges) { return paths_.crossed().edges(); },
+      [this](const is_instance_crossed& question) { return paths_.crossed().of(question.instance); },
       [this](which_paths) { return paths_in_use{paths_.programmed()}; },
   }
       .or_else(store_.handler())

@@ -149,6 +149,12 @@ struct edges_unreachable {
 struct use_detours {
   std::vector<dataplane::detour> ways;
 };
+/// Switch agent → link prober: the other edges that the paths in the switch lead through, complete. It is said on
+/// change, and in answer to which_edges.
+struct edges_crossed {
+  std::set<ip_address> rlocs;
+};
+struct which_edges {};
 /// Switch agent → itself: time to forget paths without flows.
 struct idle_paths_due {};
 /// Switch agent → itself: time to look whether its ports have their devices.
@@ -269,6 +275,8 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::instance_turned)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::tags_exhausted)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::edges_unreachable)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::use_detours)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::edges_crossed)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::which_edges)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::idle_paths_due)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::ports_due)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::use_next_hops)
