@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <bit>
-#include <set>
 
 namespace glocal::node {
 
@@ -33,19 +32,6 @@ flow_settings sized_flow_settings(const cluster_config& config, const node_confi
   if (!out.states_tenant_rate)
     out.new_flows_per_tenant = std::max(out.new_flows_per_tenant, processors * tenant_rate);
   return out;
-}
-
-std::chrono::milliseconds least_probe_period(const cluster_config& config, const node_config& self,
-                                             std::size_t processors) {
-  // A probe and its answer wake two lcores and cost some 40 us, so these take a tenth of a processor.
-  constexpr std::size_t probes_per_s = 2500;
-  if (self.uses_real_devices())
-    return {};
-  std::set<std::string_view> probed;
-  for (const auto& instance : config.instances)
-    probed.insert(instance.node);
-  const auto probes = config.nodes_with(role::edge).size() * probed.size();
-  return std::chrono::milliseconds{probes * 1000 / (probes_per_s * std::max<std::size_t>(processors, 1))};
 }
 
 } // namespace glocal::node

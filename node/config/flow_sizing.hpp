@@ -1,13 +1,12 @@
 #pragma once
 // What a node fits to its machine: the flow table's capacity and the policers' rates, where the cluster file leaves
-// them to it, and the pace of a lab's link probes.
+// them to it.
 //
 // Invariants: what the file states is kept, and nothing gets less than the defaults of flow_settings.
 // Threading: pure functions.
 
 #include "node/config/config.hpp"
 
-#include <chrono>
 #include <cstdint>
 
 namespace glocal::node {
@@ -22,10 +21,5 @@ struct machine_size {
 /// nodes if `glocal up` makes its devices. The processors of a `cpu_set` are its own.
 [[nodiscard]] flow_settings sized_flow_settings(const cluster_config& config, const node_config& self,
                                                 machine_size machine);
-
-/// Each edge probes every edge that has instances. That is little for a machine of its own, but a lab's one machine
-/// sends all of these probes: with 100 such edges 50,000 a second. Zero on real machines.
-[[nodiscard]] std::chrono::milliseconds least_probe_period(const cluster_config& config, const node_config& self,
-                                                           std::size_t processors);
 
 } // namespace glocal::node

@@ -52,19 +52,3 @@ TEST_CASE("capacity and policers fit the node's share of its machine, unless the
   CHECK(stated.new_flows_per_port == 0);
   CHECK(stated.new_flows_per_tenant == 200'000);
 }
-
-TEST_CASE("only a large lab probes its links less often") {
-  using namespace std::chrono_literals;
-  const auto period = [](const std::string& port, std::size_t edges, std::size_t with_instances) {
-    auto config = edge_beside_store(port);
-    const auto edge = *config.find_node("edge");
-    config.nodes.insert(config.nodes.end(), edges - 1, edge);
-    for (std::size_t i = 0; i < 8 * with_instances; ++i)
-      config.instances.emplace_back().node = "edge-" + std::to_string(i % with_instances);
-    return least_probe_period(config, edge, 2);
-  };
-  CHECK(period("router: core", 100, 100) == 2s);
-  CHECK(period("router: core", 100, 2) < 100ms);
-  CHECK(period("router: core", 20, 20) < 100ms);
-  CHECK(period("interface: eth0", 100, 100) == 0ms);
-}

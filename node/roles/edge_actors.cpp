@@ -10,9 +10,7 @@
 #include "actors/edge/vnf/translation_keeper.hpp"
 #include "actors/edge/vnf/vnf_host.hpp"
 #include "base/hash.hpp"
-#include "base/os/processors.hpp"
 #include "node/config/config_routing.hpp"
-#include "node/config/flow_sizing.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -223,7 +221,6 @@ std::vector<runtime::child_spec> edge_children(edge_surroundings in) {
       settings.lease = here->lease;
       settings.underlays = here->ports.underlays;
       watch_locators(*here, settings);
-      settings.period = std::max(settings.period, least_probe_period(here->config, here->self, usable_processors()));
       const auto rlocs = rlocs_of(here->config);
       const auto ports = here->self.underlay_ports();
       for (std::size_t i = 0; i < ports.size(); ++i)

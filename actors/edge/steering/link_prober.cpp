@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <ranges>
 #include <utility>
 
 namespace glocal::actors {
@@ -21,6 +22,8 @@ namespace {
 
 /// Weight of the latest measurement (RFC 6298 section 2).
 constexpr double newest = 0.125;
+/// That of a link that is seldom pinged is greater, up to this: one late answer is still no new delay.
+constexpr double most_weight = 0.5;
 
 /// Less is published as none, or a link would stay dearer for ever for one ping that it has lost.
 constexpr double traces_of_loss = 0.001;
@@ -56,13 +59,19 @@ caf::behavior link_prober::make_behavior() {
     for (const auto& router : each.routers)
       give_slot(routers_.emplace_back(way{.to = router, .through = each.port}), --slot);
   watch_global_state();
+  if (const auto agent = directory_->find(edge_names::switch_agent(settings_.node)))
+    send(agent, which_edges{});
   measured_ = clock().now();
   look();
   return caf::message_handler{
       [this](runtime::tick_atom) { look(); },
       [this](runtime::sweep_atom) { ping_some(); },
       [this](caf::update_atom) { refresh_links(); },
-      [this](const agent_started&) { tell_detours(); },
+      [this](const agent_started&) {
+        crossed_.clear();
+        tell_detours();
+      },
+      [this](const edges_crossed& news) { crossed_ = news.rlocs; },
       // The lease took what was published with it.
       [this](const lease_regained&) {
         for (auto& [node, link] : links_)
@@ -113,6 +122,7 @@ std::map<std::string, link_prober::link> link_prober::wanted_links() {
                  " links to other edges (underlay port and RLOC): the rest are not probed");
       break;
     }
+    made.pace.rank = out.size();
     out.emplace(each.node, std::move(made));
   }
   return out;
@@ -134,6 +144,7 @@ void link_prober::refresh_links() {
     }
     to.when = still->second.when;
     to.is_locator = still->second.is_locator;
+    to.pace.rank = still->second.pace.rank;
     to.is_near &= to.when == link_targets::published::if_near;
     if (!to.is_published() || has_instances_ != targets_.has_instances())
       to.published.reset();
@@ -153,6 +164,9 @@ void link_prober::refresh_links() {
       give_slot(way, slot++);
     }
   links_.merge(wanted);
+  paces_.clear();
+  for (auto& [node, to] : links_)
+    paces_.push_back(&to.pace);
 }
 
 std::vector<link_prober::way> link_prober::ways_to(const std::string& node, const ip_address& rloc) const {
@@ -172,15 +186,45 @@ void link_prober::give_slot(way& to, std::size_t slot) const {
   to.counted = to.sent = to.before = seen.sent.value();
   to.next = static_cast<std::uint32_t>(to.before) + 1;
   to.answers = seen.answers.value();
+  to.heard = seen.answered.value();
+}
+
+/// Nothing says to which edges the switch delivers, so a detour has to be ready for each that has one. An edge with
+/// uplinks gives them up when it can't reach the landmarks (needed_edges.hpp).
+bool link_prober::is_needed(const link& to) const {
+  return to.is_locator || to.ways.size() > 1 || crossed_.contains(to.rloc) ||
+         (!settings_.uplinks.empty() && to.when == link_targets::published::always);
+}
+
+void link_prober::look_at_links() {
+  for (auto& [node, to] : links_) {
+    const bool is_heard = count_pings(to.ways);
+    const auto missed_by = [this](const way& way) { return missed(way); };
+    to.pace.look(std::ranges::min(to.ways | std::views::transform(missed_by)), is_heard);
+    to.pace.is_needed = is_needed(to);
+    to.pace.is_published = to.is_published();
+  }
+}
+
+/// What they miss while this edge is cut off would count against them afterwards, until their next turn.
+void link_prober::forgive_unsteady_links() {
+  for (auto& [node, to] : links_) {
+    if (to.pace.is_steady || to.pace.is_silent || to.pace.missed < settings_.failures)
+      continue;
+    for (auto& way : to.ways)
+      way.before = way.counted;
+    to.pace.missed = to.pace.streak = 0;
+  }
 }
 
 void link_prober::begin_pings() {
   const bool is_behind = !unpinged_.empty(); // this actor has hardly run, and the next turn is due already
   for (const auto& node : std::exchange(unpinged_, {}))
     ping(node);
+  choose_pings(paces_, settings_.failures);
   for (const bool is_first : {true, false})
     for (const auto& [node, to] : links_)
-      if ((to.when != link_targets::published::never) == is_first)
+      if (to.pace.is_due() && (to.when != link_targets::published::never) == is_first)
         unpinged_.push_back(node);
   if (!is_behind)
     ping_some();
@@ -216,11 +260,15 @@ void link_prober::ping(std::vector<way>& ways) {
   }
 }
 
-void link_prober::count_pings(std::vector<way>& ways) const {
+bool link_prober::count_pings(std::vector<way>& ways) const {
+  bool is_heard = false;
   for (auto& way : ways) {
     const auto& seen = counters_.checks[way.slot];
-    way.counted = std::min(seen.sent.value(), std::max(way.counted, seen.answered.value()) + 1);
+    const auto answered = seen.answered.value();
+    way.counted = std::min(seen.sent.value(), std::max(way.counted, answered) + 1);
+    is_heard |= std::exchange(way.heard, answered) != answered;
   }
+  return is_heard;
 }
 
 std::uint64_t link_prober::missed(const way& way) const {
@@ -237,7 +285,7 @@ bool link_prober::has_answered(const way& way) const {
 }
 
 bool link_prober::is_cut_off(std::uint32_t pings) const {
-  if (!std::ranges::all_of(links_, [&](const auto& each) { return have_missed(each.second.ways, pings); }))
+  if (!nobody_answers(paces_, pings))
     return false;
   const bool routers_answer = std::ranges::any_of(gateways_, [this](const way& way) { return has_answered(way); });
   return links_.size() > 1 || (links_.size() == 1 && routers_answer && have_missed(gateways_, pings));
@@ -319,8 +367,7 @@ void link_prober::tell_detours() {
 void link_prober::look() {
   delayed_send(this, settings_.period, runtime::tick_atom_v);
   count_pings(gateways_);
-  for (auto& [node, to] : links_)
-    count_pings(to.ways);
+  look_at_links();
   if (settings_.offers) {
     look_at_locators();
     look_at_uplinks();
@@ -328,32 +375,34 @@ void link_prober::look() {
   // With one ping to spare: as the link went, a near edge may just have answered and a far one not.
   if (is_cut_off(settings_.failures - 1))
     believed_from_ = looks_ + looks_to_know();
+  if (looks_ < believed_from_)
+    forgive_unsteady_links();
   std::set<std::string> silent;
   for (auto& [node, to] : links_)
     if (!choose(node, to))
       silent.insert(node);
   if (std::exchange(are_detours_new_, false))
     tell_detours();
-  begin_pings();
-  if (links_.size() == 1)
-    ping(gateways_);
   if (looks_ < believed_from_) // good news is true at any time
     std::erase_if(silent, [this](const auto& node) { return !silent_.contains(node); });
   if (silent != silent_) {
     note_silent(std::move(silent));
     tell_silent();
   }
+  const bool is_measuring = clock().now() - measured_ >= settings_.publish_period;
+  if (is_measuring) // before the next pings are under way
+    measure_links();
+  begin_pings();
+  if (links_.size() == 1)
+    ping(gateways_);
   looks_ += links_.empty() ? 0 : 1;
   if (looks_ == looks_to_know()) // the switch may have a former prober's
     tell_detours();
-  if (clock().now() - measured_ < settings_.publish_period)
+  if (!is_measuring)
     return;
   measured_ = clock().now();
   if (looks_ >= looks_to_know() || links_.empty()) // for actors that are new, or heard last from a former prober
     tell_silent();
-  for (auto& [node, to] : links_)
-    for (auto& way : to.ways)
-      measure(node, way);
   publish();
 }
 
@@ -367,6 +416,8 @@ void link_prober::note_silent(std::set<std::string> silent) {
     if (!silent.contains(node))
       log_event(event_kind::health, spdlog::level::info, fmt::format("edge {} is reachable again", node));
   silent_ = std::move(silent);
+  for (auto& [node, to] : links_)
+    to.pace.is_silent = silent_.contains(node);
 }
 
 void link_prober::tell_silent() {
@@ -376,6 +427,16 @@ void link_prober::tell_silent() {
       send(actor, edges_unreachable{silent_});
 }
 
+void link_prober::measure_links() {
+  for (auto& [node, to] : links_)
+    for (auto& way : to.ways) {
+      ++way.age;
+      // Of a link that is seldom pinged, the one ping that is under way would be all that is lost.
+      if (to.pace.is_steady || to.pace.missed == 0 || to.pace.missed >= settings_.failures)
+        measure(node, way);
+    }
+}
+
 void link_prober::measure(const std::string& node, way& to) {
   const auto& seen = counters_.checks[to.slot];
   const auto sent = seen.sent.value(), answers = seen.answers.value();
@@ -383,6 +444,8 @@ void link_prober::measure(const std::string& node, way& to) {
   const auto answered = static_cast<double>(answers - std::exchange(to.answers, answers));
   if (asked == 0)
     return;
+  // What is known fades with time, however few pings there were.
+  const auto kept = std::pow(1 - newest, static_cast<double>(std::exchange(to.age, 0)));
   const auto loss = std::clamp(1 - answered / asked, 0.0, 1.0);
   const auto delay_us = static_cast<double>(seen.round_trip_ns.value()) / 2000; // there, and back
   if (!to.measured) {
@@ -391,11 +454,11 @@ void link_prober::measure(const std::string& node, way& to) {
       to.measured = model::link_state{settings_.node, node, delay_us, 0};
     return;
   }
-  to.measured->loss += (loss - to.measured->loss) * newest;
+  to.measured->loss = to.measured->loss * kept + loss * newest;
   if (to.measured->loss < traces_of_loss)
     to.measured->loss = 0;
   if (answered > 0)
-    to.measured->delay_us += (delay_us - to.measured->delay_us) * newest;
+    to.measured->delay_us += (delay_us - to.measured->delay_us) * std::min(1 - kept, most_weight);
 }
 
 void link_prober::publish() {

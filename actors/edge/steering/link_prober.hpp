@@ -1,7 +1,10 @@
 #pragma once
 // Measures the ways from this edge to those that chains need, and says which of them answer (table `links`).
 //
-// Several times a second the switch pings other edges (link_targets.hpp says which), from data plane to data plane.
+// The switch pings other edges from data plane to data plane: link_targets.hpp says which, and ping_schedule.hpp how
+// often. Those that traffic needs are pinged several times a second: the edges that the switch's paths lead through,
+// locators, and those with a choice of ways.
+//
 // One that misses `failures` pings in a row does not answer: the edge's path keeper and service modules hear of it at
 // once, long before its lease ends, and again every second. Delay and loss are smoothed as TCP smooths its round trip
 // (RFC 6298), published when they changed by what a policy would notice, under the edge's lease; the latency policies
@@ -24,6 +27,7 @@
 #include "actors/edge/shared/messages.hpp"
 #include "actors/edge/steering/link_targets.hpp"
 #include "actors/edge/steering/needed_edges.hpp"
+#include "actors/edge/steering/ping_schedule.hpp"
 #include "actors/store/client/actor_store.hpp"
 #include "dataplane/southbound/counters.hpp"
 #include "runtime/actor/directory.hpp"
@@ -96,8 +100,10 @@ private:
     /// The latest that counts as sent: one more at each look at most. A switch that was behind sends many at once,
     /// whose answers are all under way.
     std::uint64_t counted = 0;
-    /// As of the last measurement.
-    std::uint64_t sent = 0, answers = 0;
+    /// The latest that had come back at the last look.
+    std::uint64_t heard = 0;
+    /// As of the last measurement, and the publishing periods since.
+    std::uint64_t sent = 0, answers = 0, age = 0;
     std::optional<model::link_state> measured{};
     /// When it last missed too many pings.
     std::optional<std::chrono::steady_clock::time_point> silent_at{};
@@ -116,6 +122,7 @@ private:
     bool is_near = false;
     /// None also when it has to be written again.
     std::optional<model::link_state> published{};
+    link_pace pace{};
 
     [[nodiscard]] bool is_published() const noexcept { return when == link_targets::published::always || is_near; }
   };
@@ -128,12 +135,16 @@ private:
   void look();
   [[nodiscard]] std::vector<way> ways_to(const std::string& node, const ip_address& rloc) const;
   void give_slot(way& to, std::size_t slot) const;
+  [[nodiscard]] bool is_needed(const link& to) const;
+  void look_at_links();
+  void forgive_unsteady_links();
   void begin_pings();
   void ping_some();
   /// @return how many.
   std::size_t ping(const std::string& node);
   void ping(std::vector<way>& ways);
-  void count_pings(std::vector<way>& ways) const;
+  /// @return whether an answer has come since the last time.
+  bool count_pings(std::vector<way>& ways) const;
   /// Pings in a row without an answer, up to the latest.
   [[nodiscard]] std::uint64_t missed(const way& way) const;
   [[nodiscard]] bool have_missed(const std::vector<way>& ways, std::uint32_t pings) const;
@@ -145,6 +156,7 @@ private:
   /// Chooses the way to use. False when none answers.
   [[nodiscard]] bool choose(const std::string& node, link& to);
   void tell_detours();
+  void measure_links();
   void measure(const std::string& node, way& to);
   void publish();
   void choose_nearest();
@@ -165,6 +177,10 @@ private:
   needed_edges needed_{settings_.node};
   bool are_links_stale_ = false, has_instances_ = false, are_detours_new_ = false;
   std::map<std::string, link> links_;
+  /// Of `links_`.
+  std::vector<link_pace*> paces_;
+  /// As the switch agent has said.
+  std::set<ip_address> crossed_;
   /// Those of this period that are still to come, those that chains need first.
   std::deque<std::string> unpinged_;
   /// Keys that it may have written; and operations that the store has not answered.

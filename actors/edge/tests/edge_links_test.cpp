@@ -388,13 +388,24 @@ namespace {
 
 /// Edges with an instance each, the later the farther; the prober has published them.
 struct world_of_pops : world {
-  explicit world_of_pops(int count) : pops{count} {
+  /// @param alive_of_ten the others never answer.
+  explicit world_of_pops(int count, int alive_of_ten = 10) : pops{count} {
     for (int n = 0; n < pops; ++n) {
       const auto name = "fw-" + name_of_pop(n);
       put(store::table::instances, name,
           model::encode(model::vnf_instance{name, "firewall", name_of_pop(n), rloc_of_pop(n)}));
       fast_path.delays[rloc_of_pop(n)] = 1ms + n * 10us;
+      if (n % 10 >= alive_of_ten)
+        fast_path.deaf_rlocs.insert(rloc_of_pop(n));
     }
+    e1.directory->add(edge_names::path_keeper("e1"),
+                      simulation.own(simulation.system().spawn([this](caf::event_based_actor* self) -> caf::behavior {
+                        self->set_default_handler(caf::drop);
+                        return {[this](const edges_unreachable& news) {
+                          silent = news.edges;
+                          ever_silent.insert_range(silent);
+                        }};
+                      })));
     start_prober(*this, {"e1"});
     pass(3s);
   }
@@ -408,17 +419,34 @@ struct world_of_pops : world {
     return out;
   }
 
+  double pings_a_period() {
+    const auto before = pings_sent(*this);
+    pass(1s);
+    return static_cast<double>(pings_sent(*this) - before) / 5;
+  }
+
+  /// Has the switch program a path through that edge, or leads the path there.
+  void lead_path_through(int number) {
+    const model::service_path path{0x10, "web", {"fw-" + name_of_pop(number)}};
+    put(store::table::paths, model::keys::path(path.id), model::encode(path));
+    dataplane::packet_in miss;
+    miss.reason = dataplane::packet_in_reason::path_miss;
+    miss.spi = path.id;
+    miss.hold = ++last_hold;
+    tell(miss);
+  }
+
   const int pops;
+  /// As the prober has said.
+  std::set<std::string> silent, ever_silent;
 };
 
 } // namespace
 
-TEST_CASE("of hundreds of edges with instances all are pinged, and beacons and the nearest are published") {
-  const int pops = GENERATE(64, 512);
+TEST_CASE("of hundreds of edges with instances few are pinged at a time, and beacons and the nearest are published") {
+  const int pops = GENERATE(64, 512, 1000);
   world_of_pops w{pops};
-  const auto before = pings_sent(w);
-  w.pass(1s);
-  CHECK(pings_sent(w) - before == 5u * pops);
+  CHECK(w.pings_a_period() == witnesses + (pops > 64 ? 2 : 1));
   const auto rows = w.published_us();
   CHECK(rows.size() == 64);
   for (int n = 0; n < 48; ++n)
@@ -434,11 +462,11 @@ TEST_CASE("an edge that comes much nearer, or stays when a near one goes, is pub
   while (before.contains(last_left_out))
     --last_left_out;
   w.fast_path.delays[rloc_of_pop(first_left_out)] -= 150us;
-  w.pass(20s);
+  w.pass(120s);
   CHECK(w.published_us() == before); // or those that are about as far would take turns
 
   w.fast_path.delays[rloc_of_pop(last_left_out)] = 100us;
-  w.pass(20s);
+  w.pass(60s); // two turns
   CHECK(w.published_us().contains(last_left_out));
   CHECK(w.published_us().size() == before.size());
 
@@ -458,4 +486,70 @@ TEST_CASE("the more edges have instances, the fewer changes each one publishes")
   const auto changes = std::ranges::count_if(w.published_us(), is_changed);
   CHECK(changes >= 5);
   CHECK(changes <= 4 + 20 * 4 * 64 / 512);
+}
+
+TEST_CASE("among hundreds of edges, one that a path leads through is missed as soon as among few") {
+  world_of_pops w{200};
+  const auto unused = w.pings_a_period();
+  w.lead_path_through(150);
+  CHECK(w.pings_a_period() == unused + 1);
+  w.lead_path_through(151);
+  CHECK(w.pings_a_period() == unused + 1);
+  if (GENERATE(false, true)) {
+    start_prober(w, {"e1"});
+    w.pass(3s);
+  }
+  w.fast_path.deaf_rlocs = {rloc_of_pop(151)};
+  w.pass(800ms);
+  CHECK(w.silent == std::set{name_of_pop(151)});
+
+  w.fast_path.deaf_rlocs.clear();
+  (void)w.execute(store::erase_op{store::table::paths, model::keys::path(0x10), {}});
+  w.pass(5s);
+  CHECK(w.pings_a_period() == unused);
+}
+
+TEST_CASE("an unused edge is missed after its turn, and found again at once") {
+  world_of_pops w{200};
+  w.fast_path.deaf_rlocs = {rloc_of_pop(150)};
+  w.pass(30s);
+  CHECK(w.silent == std::set{name_of_pop(150)});
+  w.fast_path.deaf_rlocs.clear();
+  w.pass(400ms);
+  CHECK(w.silent.empty());
+}
+
+TEST_CASE("edges that never answer are known, cost one ping a period, and hide nothing of the others") {
+  world_of_pops w{1000, 1};
+  CHECK(w.silent.size() == 900);
+  CHECK(w.pings_a_period() == witnesses + 3);
+  w.lead_path_through(500);
+  w.fast_path.deaf_rlocs.insert(rloc_of_pop(500));
+  w.pass(800ms);
+  CHECK(w.silent.contains(name_of_pop(500)));
+  w.lead_path_through(510);
+  w.fast_path.deaf_rlocs.erase(rloc_of_pop(500));
+  w.pass(400ms);
+  CHECK(w.silent.size() == 900);
+}
+
+TEST_CASE("an edge that is cut off from hundreds blames none, then or afterwards, and does not ping them all") {
+  world_of_pops w{200};
+  w.lead_path_through(150);
+  for (int n = 0; n < w.pops; ++n)
+    w.fast_path.deaf_rlocs.insert(rloc_of_pop(n));
+  w.pass(30s);
+  CHECK(w.pings_a_period() <= witnesses + 1 + 2 * link_prober_settings{}.failures);
+  w.fast_path.deaf_rlocs.clear();
+  w.pass(30s);
+  CHECK(w.ever_silent.empty());
+}
+
+TEST_CASE("an edge is not cut off when all that it pings in every period fail together, and one other answers") {
+  world_of_pops w{40};
+  w.lead_path_through(30);
+  for (int n = 1; n < w.pops; ++n)
+    w.fast_path.deaf_rlocs.insert(rloc_of_pop(n));
+  w.pass(20s);
+  CHECK(w.silent.size() == 39);
 }
