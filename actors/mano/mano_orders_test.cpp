@@ -175,6 +175,38 @@ TEST_CASE("whatever is wished and fails, the edges have what the rows say in the
   }
 }
 
+TEST_CASE("idle instances rest while their edge has many, also after a monitor's restart") {
+  mano_world world{{"dc1", "dc2", "dc3"}, true};
+  auto settings = one_movable_firewall();
+  for (std::size_t n = 0; n < check_schedule::few_instances; ++n)
+    settings.instances.push_back({"more-" + std::to_string(n), "firewall", "dc1", mano_world::rloc_of(1)});
+  (void)world.add_mano("a", settings);
+  world.pass(6s);
+  const auto monitor = [&] { return world.edges.at("dc1").at.directory->find(edge_names::vnf_monitor("dc1", "fw-1")); };
+  if (GENERATE(false, true)) {
+    caf::anon_send_exit(monitor(), caf::exit_reason::kill);
+    world.pass(3s);
+  }
+  CHECK(world.said(monitor(), "resting") == "true");
+  // Traffic needs a path, and the monitor is told of that.
+  world.put_path(0x10, {"fw-1"});
+  world.miss_path("dc1", 0x10);
+  world.pass(100ms);
+  auto& flows = world.edges.at("dc1").fast_path.counters->ports[9].flows_now;
+  for (int i = 0; i < 3; ++i) {
+    flows.set(1);
+    world.pass(100ms);
+    CHECK(world.said(monitor(), "resting") == "false");
+    flows.set(0);
+    world.pass(1200ms);
+    CHECK(world.said(monitor(), "resting") == "true");
+  }
+  world.edit("more-0", [](auto& row) { row.next_node = "dc2"; });
+  world.pass(20s);
+  REQUIRE(world.instance("more-0").node == "dc2");
+  CHECK(world.said(monitor(), "resting") == "false");
+}
+
 TEST_CASE("what a move has made goes when the move is called off") {
   mano_world world{{"dc1", "dc2", "dc3"}};
   (void)world.add_mano("a", one_movable_firewall());

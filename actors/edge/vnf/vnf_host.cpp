@@ -67,6 +67,7 @@ caf::behavior vnf_host::make_behavior() {
         return on_request(message);
       },
       [this](const agent_started&) { open_again(); },
+      [this](monitor_started) { return crowding_; },
       [this](which_instances) {
         instances_here out;
         for (const auto& [name, entry] : hosted_)
@@ -287,6 +288,7 @@ bool vnf_host::take_health(hosted_instance& entry) const {
 
 void vnf_host::watch_instance(hosted_instance& entry) {
   take_health(entry);
+  follow_crowding();
   if (entry.is_on_trial) // its status would take the place of that of the instance which the row names
     return look_later();
   vnf_monitor_settings settings;
@@ -308,6 +310,15 @@ void vnf_host::watch_instance(hosted_instance& entry) {
             [this, name](const caf::error& error) {
               note_error("cannot start the monitor of instance " + name + ": " + runtime::describe(error));
             });
+}
+
+void vnf_host::follow_crowding() {
+  const bool has_many = hosted_.size() > check_schedule::few_instances;
+  if (std::exchange(crowding_.has_many_instances, has_many) == has_many)
+    return;
+  for (const auto& [name, entry] : hosted_)
+    if (const auto monitor = directory_->find(edge_names::vnf_monitor(settings_.node, name)))
+      send(monitor, crowding_);
 }
 
 void vnf_host::stop_watching(const std::string& name) {
@@ -489,6 +500,7 @@ void vnf_host::end(const std::string& name, reply_promise promise, bool for_good
       return tell(promise, {std::nullopt, answer.failure});
     settings_.tags->keep(name, {});
     auto ended = hosted_.extract(name);
+    follow_crowding();
     model::vnf_instance instance;
     if (ended)
       instance = ended.mapped().instance;
@@ -511,6 +523,7 @@ void vnf_host::fail(const std::string& name, std::string why, reply_promise prom
   log_event(event_kind::health, spdlog::level::err, fmt::format("instance {} could not be started: {}", name, why));
   close_arms(name);
   hosted_.erase(name);
+  follow_crowding();
   settings_.tags->keep(name, {});
   calls_.stop(name, [](const driver_answer&) {}, for_good);
   tell(promise, {.done = std::nullopt, .failure = why, .has_failed_to_start = is_its_fault});

@@ -146,6 +146,8 @@ private:
   void open_again(const std::string& name);
   void close_arms(const std::string& name);
   void watch_instance(hosted_instance& entry);
+  /// Tells the monitors when the edge has come to have many instances, or few.
+  void follow_crowding();
   void follow_classes(const catalogue_view& before);
   /// Whether it is another one than before.
   bool take_health(hosted_instance& entry) const;
@@ -195,6 +197,8 @@ private:
   /// Running, and not taken by the switch agent.
   std::set<std::string> unopened_;
   bool will_look_ = false;
+  /// As the monitors know it.
+  edge_crowding crowding_;
 };
 
 } // namespace glocal::actors

@@ -36,36 +36,48 @@ vnf_monitor::vnf_monitor(caf::actor_config& config, vnf_monitor_settings setting
     : runtime::observed_actor{config, "vnf monitor",
                               edge_names::vnf_monitor(settings.instance.node, settings.instance.name)},
       settings_{std::move(settings)}, counters_{counters}, driver_{std::move(driver)}, directory_{std::move(directory)},
-      store_{*this, std::move(store_client)}, health_{settings_.health} {
+      store_{*this, std::move(store_client)}, health_{settings_.health},
+      schedule_{settings_.health.period, settings_.instance.node, settings_.in_arm} {
   status_.instance = settings_.instance.name;
   status_.vnf_class = settings_.instance.vnf_class;
   // It only tells one monitor's sequence from another's.
   status_.incarnation = static_cast<std::uint64_t>(std::chrono::system_clock::now().time_since_epoch().count());
   checked_before_ = last_check();
   next_check_ = static_cast<std::uint32_t>(checked_before_) + 1;
-  packets_before_ = carried_packets();
+  packets_seen_ = packets_before_ = carried_packets();
   bytes_before_ = carried_bytes();
 }
 
 caf::behavior vnf_monitor::make_behavior() {
   measured_ = clock().now();
   usage_ = driver_->usage(status_.instance);
+  if (const auto host = directory_->find(edge_names::vnf_host(settings_.instance.node)))
+    send(host, monitor_started{});
+  if (const auto agent = directory_->find(edge_names::switch_agent(settings_.instance.node)))
+    send(agent, is_instance_crossed{status_.instance});
   look();
   return caf::message_handler{
-      [this](runtime::tick_atom) { look(); },
+      [this](runtime::tick_atom, std::uint64_t number) {
+        if (number == next_look_)
+          look();
+      },
+      [this](const instance_crossing& news) { follow(news); },
       // The lease took the published status with it, and the instance may have gone elsewhere meanwhile.
       [this](const lease_regained&) { is_in_charge_ = false; },
       [this](const keeper_started&) { tell_keeper(); },
+      [this](const edge_crowding& news) { is_one_of_many_ = news.has_many_instances; },
   }
       .or_else(store_.handler());
 }
 
 void vnf_monitor::look() {
-  delayed_send(this, settings_.health.period, runtime::tick_atom_v);
-  const auto answered = checks().answered.value();
-  const bool has_changed = health_.look(driver_->alive(status_.instance), last_check(), answered, checked_before_);
-  send_check();
-  const bool is_due = clock().now() - measured_ >= settings_.period;
+  const bool is_checking = is_check_due();
+  is_asleep_ = !is_checking && !is_crossed_; // the look after a check sees whether it was missed
+  look_at(is_asleep_ ? schedule_.next_rest(clock().now()) : schedule_.next_look(clock().now()));
+  const bool has_changed = is_checking && check();
+  // Looks are on a grid, and this one may be less late than that of the last measurement.
+  const auto slack = std::min(settings_.health.period, settings_.period) / 4;
+  const bool is_due = is_checking && clock().now() - measured_ >= settings_.period - slack;
   if (is_due)
     measure();
   if (has_changed) {
@@ -79,12 +91,40 @@ void vnf_monitor::look() {
       log_event(event_kind::health, spdlog::level::warn,
                 fmt::format("instance {} is down: {}", status_.instance, status_.problem));
   }
-  if (is_due && is_in_charge_ && clock().now() - reviewed_ >= settings_.review_period)
+  // By the clock and not since the last one, so that the monitors of an edge ask together.
+  const auto review_of = [this](auto time) { return time.time_since_epoch() / settings_.review_period; };
+  if (is_due && is_in_charge_ && review_of(clock().now()) != review_of(reviewed_))
     review();
   if (!has_changed && !is_due)
     return;
   status_.flows = flows(); // also in its first report
   publish();
+}
+
+void vnf_monitor::look_at(check_schedule::time_point when) {
+  scheduled_send(this, when, runtime::tick_atom_v, ++next_look_);
+}
+
+void vnf_monitor::follow(const instance_crossing& news) {
+  is_crossed_ = news.is_crossed;
+  if (is_crossed_ && std::exchange(is_asleep_, false))
+    look_at(schedule_.next_look(clock().now()));
+}
+
+bool vnf_monitor::is_check_due() {
+  const auto packets = carried_packets();
+  const bool has_carried = std::exchange(packets_seen_, packets) != packets;
+  const bool has_missed = last_check() > std::max(checks().answered.value(), checked_before_);
+  return schedule_.look(clock().now(), {.is_well = health_.is_up() && !has_missed,
+                                        .is_used = has_carried || flows() > 0,
+                                        .is_one_of_many = is_one_of_many_});
+}
+
+bool vnf_monitor::check() {
+  const auto answered = checks().answered.value();
+  const bool has_changed = health_.look(driver_->alive(status_.instance), last_check(), answered, checked_before_);
+  send_check();
+  return has_changed;
 }
 
 void vnf_monitor::tell_keeper() {
@@ -187,6 +227,7 @@ runtime::state_entries vnf_monitor::state_summary() const {
   runtime::state_entries out{{"instance", status_.instance},
                              {"class", status_.vnf_class},
                              {"healthy", status_.healthy},
+                             {"resting", schedule_.is_resting()},
                              {"flows", status_.flows},
                              {"packets", status_.packets},
                              {"bytes", status_.bytes},
