@@ -9,8 +9,9 @@ from testbed.web import GOOD, url
 FIRST_SOLD_PORT = 20_000
 
 
-def with_pops(count: int) -> ClusterFile:
-    """With small tables, both classes in both datacentres, and more edges `pop-N`, each with a subscriber `home-N`."""
+def with_pops(count: int, instances_each: int = 0) -> ClusterFile:
+    """With small tables, both classes in both datacentres, and more edges `pop-N`, each with a subscriber `home-N`
+    and with so many instances, of either class in turn."""
     file = ClusterFile.shipped("figure3")
     file["management"] = "10.255.0.0/16"
     file["flow"].update(capacity=1024, paths=4096, neighbours=2048)
@@ -18,6 +19,8 @@ def with_pops(count: int) -> ClusterFile:
         subnet = f"10.{2 + n // 250}.{n % 250}"
         file.add_edge(f"pop-{n}", {"name": "subscribers", "gateway": f"{subnet}.1/24", "prefixes": [f"{subnet}.0/24"], "mtu": 1500,
                                    "host": {"name": f"home-{n}", "addresses": [f"{subnet}.7/24"]}})
+        for i in range(instances_each):
+            file.add_instance(f"at-{n}-{i}", ("firewall", "tcp-optimiser")[i % 2], f"pop-{n}")
     file.instance("fw-2")["node"], file.instance("opt-1")["node"] = "dc2", "dc1"
     file.service("web")["match"][0]["source"] = "10.0.0.0/8"
     file.service("web")["policy"] = "lowest-latency"

@@ -65,7 +65,7 @@ def timed(lab: Lab, *arguments: object, limit_s: int = 60) -> str:
 
 def cluster_file(kind: str, options: argparse.Namespace) -> ClusterFile:
     if kind == "edges":
-        return with_pops(options.edges - EDGES_OF_FIGURE3)
+        return with_pops(options.edges - EDGES_OF_FIGURE3, options.instances)
     if kind == "small":
         return ClusterFile.shipped("figure3")
     file = with_services(options.services - 2)
@@ -104,6 +104,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("kinds", nargs="*", metavar="CLUSTER", help=f"of {', '.join(kinds)}; all if none is given")
     parser.add_argument("--edges", type=int, default=100)
+    parser.add_argument("--instances", type=int, default=8, help="at each edge beyond those of Figure 3")
     parser.add_argument("--services", type=int, default=1000)
     parser.add_argument("--flows", type=int, default=1_000_000)
     options = parser.parse_args()
