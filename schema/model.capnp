@@ -256,6 +256,7 @@ struct EdgeLocator {
   weight @1 :UInt8;
   state @2 :UInt8;
   isExternal @3 :Bool;
+  isLearnt @4 :Bool;
 }
 
 struct LispRegistration {

@@ -104,7 +104,7 @@ void catalogue_follower::report(catalogue_view next) {
   rows_ = next.stored.rows;
   is_known_ = true;
   is_reading_ = false;
-  tell_.changed(std::exchange(now_, std::move(next)));
+  tell_.changed(*std::exchange(now_, std::make_shared<const catalogue_view>(std::move(next))));
   catch_up();
 }
 

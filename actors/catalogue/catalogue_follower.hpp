@@ -12,6 +12,7 @@
 #include <caf/message_handler.hpp>
 
 #include <functional>
+#include <memory>
 #include <optional>
 
 namespace glocal::actors {
@@ -41,7 +42,8 @@ public:
 
   /// A catalogue has been reported, if only that of a store without any.
   [[nodiscard]] bool is_known() const noexcept { return is_known_; }
-  [[nodiscard]] const catalogue_view& now() const noexcept { return now_; }
+  [[nodiscard]] const catalogue_view& now() const noexcept { return *now_; }
+  [[nodiscard]] const std::shared_ptr<const catalogue_view>& shared() const noexcept { return now_; }
 
 private:
   void follow(const store::watch_event& event);
@@ -57,7 +59,7 @@ private:
   store::store& store_;
   const options options_;
   const listener tell_;
-  catalogue_view now_;
+  std::shared_ptr<const catalogue_view> now_ = std::make_shared<const catalogue_view>();
   /// Those of `now_`, and those read since.
   catalogue_rows rows_;
   /// As the watch last said.

@@ -1,5 +1,5 @@
 # An edge's actors.
-glocal_folder(glocal_actors_edge_shared shared CAF LINKS glocal_actors_catalogue glocal_members glocal_classify glocal_policy glocal_switch)
+glocal_folder(glocal_actors_edge_shared shared CAF LINKS glocal_actors_state glocal_members glocal_classify glocal_policy glocal_switch)
 glocal_folder(glocal_actors_edge_agent agent CAF LINKS glocal_actors_edge_shared)
 glocal_folder(glocal_actors_edge_service service CAF LINKS glocal_actors_edge_agent)
 glocal_folder(glocal_actors_edge_vnf vnf CAF LINKS glocal_actors_edge_shared)

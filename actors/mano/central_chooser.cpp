@@ -6,16 +6,18 @@
 
 namespace glocal::actors {
 
-central_chooser::central_chooser(caf::actor_config& config, service_module_settings settings, caf::actor store_client)
+central_chooser::central_chooser(caf::actor_config& config, service_module_settings settings, caf::actor store_client,
+                                 caf::actor cache)
     : runtime::observed_actor{config, "central chooser",
                               std::string{model::central_decider_name} + '/' + settings.service.name + '/' +
                                   settings.edge},
-      settings_{std::move(settings)}, store_{*this, std::move(store_client)},
+      settings_{std::move(settings)}, store_{*this, std::move(store_client)}, state_{*this, std::move(cache)},
       chooser_{settings_.service.policy, settings_.service.chain, settings_.edge, settings_.seed,
                settings_.service.branches} {}
 
 caf::behavior central_chooser::make_behavior() {
   candidates_.start();
+  candidates_.follow_all_links();
   return caf::message_handler{
       [this](model::chain_question& question) -> caf::result<runtime::wire_message> {
         if (waiting_.size() >= most_waiting_questions)
@@ -27,7 +29,7 @@ caf::behavior central_chooser::make_behavior() {
       },
       [this](classes_changed_atom) { candidates_.follow_classes(); },
   }
-      .or_else(store_.handler());
+      .or_else(state_.handler());
 }
 
 void central_chooser::answer_waiting() {

@@ -3,7 +3,7 @@
 // it sees the same candidates and delays, and chooses as the edge would.
 //
 // Questions wait until the digests have been read.
-// State: rebuilt from watches.
+// State: rebuilt from subscriptions.
 
 #include "actors/edge/service/candidate_feed.hpp"
 #include "actors/edge/service/chain_chooser.hpp"
@@ -26,7 +26,8 @@ inline constexpr std::size_t most_waiting_questions = 1024;
 class central_chooser : public runtime::observed_actor {
 public:
   /// @param settings of these count `service`, `classes`, `edge`, `seed` and `transport`.
-  central_chooser(caf::actor_config& config, service_module_settings settings, caf::actor store_client);
+  central_chooser(caf::actor_config& config, service_module_settings settings, caf::actor store_client,
+                  caf::actor cache);
 
   caf::behavior make_behavior() override;
   [[nodiscard]] runtime::state_entries state_summary() const override;
@@ -39,8 +40,11 @@ private:
 
   const service_module_settings settings_;
   actor_store store_;
-  const service_context common_{*this, settings_, store_, *settings_.transport.directory,
-                                [this](std::string what) { note_error(std::move(what)); }};
+  state_client state_;
+  const service_context common_{
+      *this, settings_, store_, state_, *settings_.transport.directory, [this](std::string what) {
+        note_error(std::move(what));
+      }};
   chain_chooser chooser_;
   candidate_feed candidates_{
       common_, chooser_, {[](const model::class_digest&) {}, [](const class_traits&) {}, [this] { answer_waiting(); }}};

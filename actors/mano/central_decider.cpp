@@ -2,6 +2,7 @@
 
 #include "actors/edge/service/central_link.hpp"
 #include "actors/edge/shared/service_rules.hpp"
+#include "actors/state/state_cache.hpp"
 #include "base/hash.hpp"
 
 namespace glocal::actors {
@@ -20,6 +21,9 @@ central_decider::central_decider(caf::actor_config& config, runtime::transport t
 
 caf::behavior central_decider::make_behavior() {
   catalogue_.start();
+  cache_ = spawn<state_cache, caf::linked>(
+      state_cache_settings{.transport = transport_, .name = std::string{model::central_decider_name} + "-cache"},
+      store_client_);
   set_down_handler([this](const caf::down_msg& down) {
     for (auto& [name, service] : services_)
       std::erase_if(service.choosers, [&](const auto& each) { return each.second.actor == down.source; });
@@ -43,6 +47,7 @@ caf::behavior central_decider::make_behavior() {
 }
 
 void central_decider::on_exit() {
+  send_exit(std::exchange(cache_, nullptr), caf::exit_reason::user_shutdown);
   for (auto& [name, service] : services_)
     end_choosers(service, clock().now());
   early_.clear();
@@ -83,13 +88,13 @@ void central_decider::take(asked one) {
 
 central_decider::running_chooser central_decider::start_chooser(const central_service& service,
                                                                 const std::string& edge) {
-  service_module_settings settings{of_no_edge_};
+  service_module_settings settings;
   settings.service = service.descriptor;
   settings.classes = std::make_shared<chain_classes>(traits_of_chain(service.descriptor, catalogue_.now().classes));
   settings.edge = edge;
   settings.seed = hash_text(edge, static_cast<std::uint64_t>(clock().now().time_since_epoch().count()));
   settings.transport = transport_;
-  return {spawn<central_chooser, caf::monitored>(settings, store_client_), settings.classes, {}};
+  return {spawn<central_chooser, caf::monitored>(settings, store_client_, cache_), settings.classes, {}};
 }
 
 void central_decider::end_choosers(central_service& service, std::chrono::steady_clock::time_point asked_until) {

@@ -59,8 +59,8 @@ private:
                                 {},
                                 {[this](const catalogue_view& before) { follow_catalogue(before); },
                                  [this](std::string what) { note_error(std::move(what)); }}};
-  /// The choosers' settings need one, and use nothing of it.
-  const edge_shared_state of_no_edge_{0};
+  /// The choosers share its subscriptions. It is linked to this.
+  caf::actor cache_;
   std::map<std::string, central_service> services_;
   /// Questions about another version of a service: the edge may have the next catalogue some milliseconds earlier.
   std::vector<asked> early_;

@@ -329,7 +329,7 @@ TEST_CASE("the edge that an instance has left in its absence does not report on 
 TEST_CASE("an instance at rest is reported on again when the store has another word of it, or none") {
   mano_world world;
   const auto mano = world.add_mano("a", one_movable_firewall());
-  world.pass(4s);
+  world.pass(6500ms); // between two of the monitor's reviews
   caf::anon_send_exit(mano, caf::exit_reason::kill);
   auto other = world.read<model::instance_status>(store::table::status, "firewall/fw-1").value();
   other.healthy = false;

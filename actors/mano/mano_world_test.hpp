@@ -19,7 +19,7 @@ struct mano_edge {
   recorded_switch fast_path;
   std::shared_ptr<imagined_driver> driver = std::make_shared<imagined_driver>();
   /// Of the VNF host alone.
-  edge_shared_state of_host{0};
+  vnf_host_settings of_host;
   std::shared_ptr<path_tags> tags = of_host.tags;
 };
 
@@ -51,6 +51,9 @@ struct mano_world {
     edge.fast_path.has_device = [&edge](const std::string& device) { return edge.driver->has_device(device); };
     const auto rloc = rloc_of(edges.size());
     const store::lease_id lease = 100 + edges.size();
+    edge.at.directory->add(std::string{store_cache_name},
+                           simulation.own(simulation.system().spawn<state_cache>(
+                               state_cache_settings{.transport = edge.at}, edge.client)));
     std::vector<runtime::child_spec> children;
     const auto add = [&](const std::string& child, std::function<caf::actor(caf::local_actor&, caf::actor)> start) {
       runtime::child_spec spec;
@@ -61,18 +64,18 @@ struct mano_world {
       children.push_back(std::move(spec));
     };
     add(edge_names::switch_agent(name), [&edge, name](caf::local_actor& parent, const caf::actor&) {
-      switch_agent_settings settings{edge_shared_state{0}};
+      switch_agent_settings settings;
       settings.node = name;
       return parent.spawn<switch_agent>(settings, edge.fast_path, edge.client, edge.at.directory);
     });
     add(edge_names::controller(name), [&edge, name, lease](caf::local_actor& parent, const caf::actor& supervisor) {
-      edge_controller_settings settings{edge_shared_state{0}};
+      edge_controller_settings settings;
       settings.node = name;
       settings.lease = lease;
       return parent.spawn<edge_controller>(settings, supervisor, edge.client, edge.at.directory);
     });
     add(edge_names::path_keeper(name), [&edge, name](caf::local_actor& parent, const caf::actor&) {
-      path_keeper_settings settings{edge_shared_state{0}};
+      path_keeper_settings settings;
       settings.node = name;
       return parent.spawn<path_keeper>(settings, edge.fast_path.statistics(), edge.client, edge.at.directory);
     });

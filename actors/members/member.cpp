@@ -153,7 +153,7 @@ expected<std::optional<member>, std::string> parse_line(std::string_view line) {
   const auto label = gap == line.size() ? std::string_view{} : label_after(text, line.substr(gap));
   auto read = parse_member(text, label.value_or(std::string_view{}));
   if (!read || !label)
-    return unexpected{read ? label.error() : std::move(read.error())};
+    return unexpected{read ? label.error() : read.error()};
   return std::optional{std::move(*read)};
 }
 

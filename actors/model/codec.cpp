@@ -169,6 +169,7 @@ void write(schema::EidMapping::Builder out, const eid_mapping& value) {
     locator.setWeight(value.locator->weight);
     locator.setState(static_cast<std::uint8_t>(value.locator->state));
     locator.setIsExternal(value.locator->is_external);
+    locator.setIsLearnt(value.locator->is_learnt);
   }
 }
 
@@ -180,7 +181,7 @@ eid_mapping read(schema::EidMapping::Reader in) {
   if (in.hasLocator()) {
     const auto locator = in.getLocator();
     out.locator = {locator.getPriority(), locator.getWeight(), static_cast<locator_state>(locator.getState()),
-                   locator.getIsExternal()};
+                   locator.getIsExternal(), locator.getIsLearnt()};
     if (out.locator->weight == 0 || out.locator->state > locator_state::unusable)
       throw malformed{};
   }

@@ -62,6 +62,15 @@ std::optional<path_id> parse_path(std::string_view key) {
   return id;
 }
 
+bool is_key_of(std::string_view key, const eid_mapping& row) {
+  const auto& [address, length] = row.eid;
+  if (length > address.bits() || row.eid != ip_prefix::make(address, length))
+    return false;
+  const auto own = mapping(row.tenant, row.eid);
+  return key.starts_with(own) && (key.size() == own.size() || key[own.size()] == '/') &&
+         row.locator.has_value() == (key == locator(row.tenant, row.eid, row.node));
+}
+
 std::string merged_mapping(tenant_id tenant, const ip_prefix& eid, std::string_view registrant) {
   return mapping(tenant, eid) + "/" + hexadecimal(registrant);
 }

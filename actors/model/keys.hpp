@@ -74,6 +74,9 @@ inline constexpr std::string_view all_shared_links = "@";
   return mapping(tenant, eid) + "/@" + std::string{edge};
 }
 
+/// Whether it is one of the keys that this mapping may stand under.
+[[nodiscard]] bool is_key_of(std::string_view key, const eid_mapping& row);
+
 /// Table `placement`: that an edge is to be drained. The value is empty.
 inline constexpr std::string_view all_drain_orders = "drain/", all_drain_reports = "drained/";
 [[nodiscard]] inline std::string drain_order(std::string_view edge) {

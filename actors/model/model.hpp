@@ -414,6 +414,8 @@ struct edge_locator {
   locator_state state = locator_state::usable;
   /// The prefix is in other networks, whose hosts may send by any border of the tenant.
   bool is_external = false;
+  /// By BGP or a DHCP delegation: no cluster file has the prefix.
+  bool is_learnt = false;
 
   bool operator==(const edge_locator&) const = default;
 };

@@ -9,6 +9,7 @@
 #include "actors/edge/service/edge_controller.hpp"
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
+#include "actors/state/state_cache.hpp"
 #include "actors/store/client/actor_store.hpp"
 #include "actors/store/shared/messages.hpp"
 #include "base/base64.hpp"
@@ -196,21 +197,24 @@ void loaded_edge::start_actors(const edge_plan& plan) {
   const auto directory = cluster_.transport().directory;
   const auto client =
       plan.store == store_kind::null ? cluster_.system().spawn<null_store>(cluster_.client()) : cluster_.client();
-  const edge_shared_state shared{plan.tables.flows};
-  switch_agent_settings agent{shared};
+  const state_cache_settings cache{.edges = {{"there", {rloc_there}}}, .transport = cluster_.transport()};
+  switch_agent_settings agent;
   agent.node = edge_name;
   agent.ports = {loaded_switch::subscribers(), loaded_switch::underlay()};
   agent.attachments = {{loaded_switch::subscribers().id, 0, {parse_prefix("10.1.0.0/16").value()}}};
   agent.most_paths = loaded_switch::paths;
-  agent.trusted_rlocs = {rloc_there};
-  edge_controller_settings controller{shared};
+  edge_controller_settings controller;
+  controller.sets = agent.sets;
+  controller.reserve = std::make_shared<flow_reserve>(plan.tables.flows);
   controller.node = edge_name;
   controller.flow_capacity = plan.tables.flows;
   while (controller.reserve->fill()) { // as it is some seconds after an edge's start
   }
   controller.lease = edge_lease;
   controller.mappings = {{0, parse_prefix("10.1.0.0/16").value(), edge_name, rloc_here, {}}};
-  std::vector<runtime::child_spec> children;
+  std::vector children{child(std::string{store_cache_name}, [=, this](caf::local_actor& parent) {
+    return parent.spawn<state_cache>(cache, cluster_.client());
+  })};
   if (plan.tables.record_interval.count() != 0) {
     const auto loopback = parse_ip("127.0.0.1").value();
     socket_address at{loopback, 0};

@@ -288,7 +288,7 @@ expected<void, submit_error> lcores::submit(command&& order) {
 expected<void, submit_error> lcores::submit_eids(command&& order) {
   auto next = eids_;
   if (const auto* mappings = std::get_if<set_mappings>(&order))
-    next.routes = mappings->table;
+    next = {mappings->table, next.rlocs, mappings->coverage.prefixes};
   else
     next.rlocs = std::get<set_known_rlocs>(order).table;
   auto submitted = border_->submit(std::move(order));
@@ -306,7 +306,7 @@ void lcores::restore_eids(const std::string& path, std::uint64_t ports_fingerpri
     std::filesystem::remove(path, ignored);
   if (const auto former = eid_file_.emplace(path, ports_fingerprint).read()) {
     (void)submit_eids(set_known_rlocs{former->rlocs}); // the rings are empty
-    (void)submit_eids(set_mappings{former->routes});
+    (void)submit_eids(set_mappings{former->routes, {former->covered}});
   } else if (cold() == cold_start::no)
     spdlog::warn("{} is of other ports, missing or damaged: flows go on once the store is read", path);
 }

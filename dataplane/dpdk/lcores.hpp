@@ -109,6 +109,7 @@ public:
   [[nodiscard]] port_state state_of(port_id port) const override;
   void follow_devices() override;
   [[nodiscard]] bool has_mappings() const override { return eids_.routes != nullptr; }
+  [[nodiscard]] eid_coverage coverage() const override { return {eids_.covered}; }
   /// As of lcore_group.
   [[nodiscard]] const counters& statistics() const override;
   /// Whether a port on a card or a switch had its link at the last follow_devices(); nothing for other ports. Any

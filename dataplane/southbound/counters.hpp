@@ -76,6 +76,8 @@ struct counters {
   /// Packets that the offload has forwarded, which all other counters include; and its entries now.
   counter offloaded_packets, offloaded_now;
   counter classifier_lookups;
+  /// Packets without an entry whose mappings were there at once, and lookups that packets have waited for.
+  counter mapping_hits, mapping_misses;
   /// Packet-ins raised, and events the agent's ring had no room for (those packets were dropped under a reason).
   counter packet_ins, events_lost;
   /// ICMP errors of ours.

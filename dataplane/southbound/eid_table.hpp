@@ -1,6 +1,6 @@
 #pragma once
 // Where an endpoint identifier (EID) is: longest prefix match from address to local port or remote locator (RLOC).
-// The data plane's copy of the LISP map-cache (RFC 9300 section 5): complete, so a lookup never asks anybody.
+// The data plane's copy of the LISP map-cache (RFC 9300 section 5). eid_coverage.hpp says where it is complete.
 //
 // Immutable, so thread-safe; eid_editor makes the next one, which shares with it what has not changed. One table serves
 // all tenants of an edge; prefixes carry their tenant.
@@ -60,6 +60,8 @@ struct eid_route {
   bool is_behind_router = false;
   /// Of shared ones: its port here, also when its traffic goes elsewhere.
   port_id attached = no_port;
+  /// Only in an eid_coverage.
+  std::uint32_t mark = 0;
   /// The locators that flows are spread over, where there are several; this route is a copy of the first.
   std::shared_ptr<const std::vector<locator_choice>> choices{};
 

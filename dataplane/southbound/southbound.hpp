@@ -10,6 +10,7 @@
 //   set_path (unless the switch has it) + install_flow{.hold}   entries for both directions, then what is held goes out
 //   refuse{.hold}                                               what is held is dropped under a reason or goes by EID
 //   set_mappings, then refuse{.hold, again}, for eid_miss       what is held begins anew: its EID has a place now
+//   the same, for mapping_miss                                  the mappings of its addresses are there now
 //   set_path, for packet_in_reason::path_miss                   the flows of that path install themselves
 // and if it does not, the hold ends by itself after the switch's `hold_timeout`. While a flow is held, further packets
 // of it are held behind the first, within bounds; they raise nothing. A late or repeated answer does no harm.
@@ -21,6 +22,7 @@
 #include "base/net.hpp"
 #include "dataplane/classify/classifier.hpp"
 #include "dataplane/overlay/secrets.hpp"
+#include "dataplane/southbound/eid_coverage.hpp"
 #include "dataplane/southbound/eid_table.hpp"
 #include "dataplane/southbound/path_program.hpp"
 #include "dataplane/southbound/port_config.hpp"
@@ -114,6 +116,7 @@ struct set_classifier {
 /// All EIDs this edge knows. Entries routed by EID follow at their next packet.
 struct set_mappings {
   std::shared_ptr<const eid_table> table;
+  eid_coverage coverage{};
 };
 
 /// The RLOCs that may send to this edge: what comes from others is not decapsulated. Replaces the former set.
@@ -186,7 +189,7 @@ struct refuse {
     drop,
     /// Route by destination EID as traffic of no service.
     pass,
-    /// Of an eid_miss: treat as if it came now.
+    /// Of an eid_miss or a mapping_miss: treat as if it came now.
     again
   };
   hold_id hold = no_hold;
@@ -307,7 +310,10 @@ enum class packet_in_reason : std::uint8_t {
   /// publish it, and install it.
   rewritten,
   /// From the Internet, with a source that is behind another attachment's router: dropped unless it is a flow's reply.
-  stray_reply
+  stray_reply,
+  /// Its source or its destination is not covered (eid_coverage.hpp): look both up. Packets of other flows with that
+  /// address are held behind it.
+  mapping_miss
 };
 
 /// Why a packet that was looked up is dropped when its flow is not found.
@@ -481,6 +487,8 @@ public:
 
   /// Whether it has had a `set_mappings`: of this agent, a former one, or a former process.
   [[nodiscard]] virtual bool has_mappings() const { return false; }
+  /// Of that order.
+  [[nodiscard]] virtual eid_coverage coverage() const { return {}; }
 
   /// Any thread.
   [[nodiscard]] virtual const counters& statistics() const = 0;

@@ -315,8 +315,9 @@ syntax<store_settings> store_keys() {
   const auto cache = mapping<self>(
       "cache", "",
       {
-          {"entries", &self::cache_entries, number(1, most_cache_entries), "The most rows it holds."},
-          {"bytes", &self::cache_bytes, number(least_cache_bytes, most_cache_bytes), "The most memory it takes."},
+          {"entries", &self::cache_entries, number(1, most_cache_entries),
+           "With more mappings, paths and instances than this, edges pull them on demand."},
+          {"bytes", &self::cache_bytes, number(least_cache_bytes, most_cache_bytes), "The same for their bytes."},
       });
   std::vector<key<self>> rows{
       {"slots", &self::slots, number(1, store::limits::slots), "Partitions of the state; fixed for a cluster's life."},
@@ -339,7 +340,7 @@ syntax<store_settings> store_keys() {
   rows.emplace_back("lease_ttl", &self::lease_ttl, duration(1s, 1h),
                     "The rows of an edge that is silent for so long are removed.");
   rows.emplace_back("cache", off_or(cache, [](self& out) { out.cache_entries = 0; }),
-                    "Each edge's cache of what it reads from the store.");
+                    "How much of the global state each edge holds; `off` sets no bound.");
   return mapping<self>("store", "", std::move(rows)).checked([federated_only](const yaml_field& in, self& out) {
     for (const auto each : federated_only)
       if (const auto found = in.find(each); found && out.backend == store_backend::etcd)

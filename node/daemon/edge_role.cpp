@@ -3,7 +3,6 @@
 #include "actors/edge/agent/secret_keeper.hpp"
 #include "actors/edge/records/flow_exporter.hpp"
 #include "actors/edge/xtr/xtr_actor.hpp"
-#include "actors/store/client/store_cache.hpp"
 #include "base/hash.hpp"
 #include "base/log.hpp"
 #include "base/random.hpp"
@@ -19,7 +18,6 @@
 #include "node/drivers/host_filter.hpp"
 #include "node/drivers/kernel_links.hpp"
 #include "node/drivers/vnf_drivers.hpp"
-#include "node/roles/edge_actors.hpp"
 #include "store/api/own_lease.hpp"
 
 #include <nlohmann/json.hpp>
@@ -149,7 +147,7 @@ expected<void, std::string> edge_role::take_over() {
                                            hosting_node{node_.self.name,
                                                         {options.run_dir, options.data_dir, options.certificates},
                                                         options.data_dir / (node_.self.name + ".images")});
-  shared_.emplace(node_.config.flow.capacity, records / "tags");
+  kept_.emplace(node_.config.flow.capacity, records / "tags");
   auto taken = drivers_->take_over();
   stops_instances_ = drivers_->surviving_devices().empty(); // a start that fails leaves them to the next one
   return taken;
@@ -220,9 +218,9 @@ expected<void, std::string> edge_role::protect_host() {
 }
 
 void edge_role::open_sets(caf::actor_system& system) {
-  shared_->sets->keeps_former_labels = !node_.config.flow_records.collectors.empty();
-  sets_ = std::make_shared<set_followers>(set_rows_of({system, node_.transport}), shared_->sets, node_.config,
-                                          node_.self, node_.options.data_dir / (node_.self.name + ".sets"));
+  kept_->sets->keeps_former_labels = !node_.config.flow_records.collectors.empty();
+  sets_ = std::make_shared<set_followers>(set_rows_of({system, node_.transport}), kept_->sets, node_.config, node_.self,
+                                          node_.options.data_dir / (node_.self.name + ".sets"));
 }
 
 void edge_role::close() {
@@ -245,19 +243,11 @@ store::lease_id edge_role::lease() const {
   return store::node_lease(node_.self.name, store::lease_use::edge, node_.incarnation);
 }
 
-/// The store client for those of the edge's actors that may read what is old: with a cache in front.
-caf::actor edge_role::cached_client() const {
-  return node_.config.store.cache_entries == 0 ? node_.client() : node_.directory->find(actors::store_cache_name);
-}
-
 child_list edge_role::children() {
   child_list out;
-  if (const auto& wanted = node_.config.store; wanted.cache_entries != 0)
-    out.push_back(named_child(
-        actors::store_cache_name,
-        [this, bounds = store::cache_options{wanted.cache_entries, wanted.cache_bytes}](caf::local_actor& parent) {
-          return parent.spawn<actors::store_cache>(bounds, node_.client());
-        }));
+  out.push_back(named_child(actors::store_cache_name, [this](caf::local_actor& parent) {
+    return parent.spawn<actors::state_cache>(cache_settings_of(node_.config, node_.transport), node_.client());
+  }));
   const auto name = "edge/" + node_.self.name;
   out.push_back(named_child(name, [this, name](caf::local_actor& parent) {
     auto all =
@@ -267,10 +257,9 @@ child_list edge_role::children() {
                        .ports = edge_ports_of(node_.config, node_.self),
                        .driver = drivers_,
                        .lease = lease(),
-                       .client = [this] { return cached_client(); },
-                       .uncached_client = [this] { return node_.client(); },
+                       .client = [this] { return node_.client(); },
                        .directory = node_.directory,
-                       .shared = *shared_,
+                       .kept = *kept_,
                        .secret_file = secret_file_of(node_),
                        .services_file = node_.options.data_dir / (node_.self.name + ".services"),
                        .leases_file = node_.options.data_dir / (node_.self.name + ".leases"),
@@ -281,15 +270,16 @@ child_list edge_role::children() {
                              return of_card ? *of_card : !lacks_carrier(port.device.substr(port.device.find(':') + 1));
                            }});
     if (!node_.config.flow_records.collectors.empty()) // first, so that it is there for the agent's first records
-      all.insert(all.begin(), exporter_child(node_, shared_->sets));
+      all.insert(all.begin(), exporter_child(node_, kept_->sets));
     all.push_back(named_child(actors::edge_names::xtr(node_.self.name),
                               [this](caf::local_actor& edge) { return start_xtr(edge); }));
     all.push_back(named_child(set_watcher::name_at(node_.self.name), [this](caf::local_actor& edge) {
-      return edge.spawn<set_watcher>(node_.self.name, lease(), std::weak_ptr{sets_}, node_.client());
+      return edge.spawn<set_watcher>(node_.self.name, lease(), std::weak_ptr{sets_}, node_.client(),
+                                     node_.directory->find(actors::store_cache_name));
     }));
     if (!routers_->all().empty())
       all.push_back(named_child(router_actor::name_at(node_.self.name), [this](caf::local_actor& edge) {
-        return edge.spawn<router_actor, caf::detached>(node_.self.name, routers_, shared_->offers, node_.client(),
+        return edge.spawn<router_actor, caf::detached>(node_.self.name, routers_, kept_->offers, node_.client(),
                                                        node_.directory);
       }));
     return parent.spawn<runtime::supervisor>(name, runtime::supervisor_options{}, std::move(all), node_.directory);
@@ -325,7 +315,7 @@ caf::actor edge_role::start_xtr(caf::local_actor& parent) {
     }
     return lisp_port_->itr;
   };
-  return parent.spawn<actors::xtr_actor>(std::move(settings), cached_client(), node_.directory);
+  return parent.spawn<actors::xtr_actor>(std::move(settings), node_.client(), node_.directory);
 }
 
 void edge_role::sample() const {
@@ -339,9 +329,9 @@ void edge_role::add_status(status_sources& to) const {
     port.has_link = [&lcores = *lcores_, id = port.id] { return lcores.has_link(id); };
   to.offload = [this] { return offload_.state(); };
   to.flow_capacity = node_.config.flow.capacity;
-  to.paths = shared_->accounts;
-  to.talkers = shared_->talkers;
-  to.sets = shared_->sets;
+  to.paths = kept_->accounts;
+  to.talkers = kept_->talkers;
+  to.sets = kept_->sets;
 }
 
 void edge_role::add_api(api_handlers& to) const {
@@ -360,7 +350,7 @@ void edge_role::add_api(api_handlers& to) const {
 }
 
 void edge_role::add_trace(packet_trace_sources& to) const {
-  to.book = shared_->traces;
+  to.book = kept_->traces;
   to.pause_switch = offload_.pause();
   to.counters = &lcores_->statistics();
 }

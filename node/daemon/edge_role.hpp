@@ -5,7 +5,6 @@
 // keeps a second process away is taken first and released last.
 // Threading: set up and closed by one thread; each factory runs in its supervisor.
 
-#include "actors/edge/shared/edge_shared_state.hpp"
 #include "actors/lisp/split_port.hpp"
 #include "base/os/descriptor.hpp"
 #include "dataplane/dpdk/lcores.hpp"
@@ -13,6 +12,7 @@
 #include "node/daemon/edge_offload.hpp"
 #include "node/daemon/node_context.hpp"
 #include "node/drivers/kernel_links.hpp"
+#include "node/roles/edge_actors.hpp"
 #include "node/telemetry/status.hpp"
 
 #include <optional>
@@ -67,7 +67,6 @@ public:
 private:
   void reserve_processors();
   [[nodiscard]] store::lease_id lease() const;
-  [[nodiscard]] caf::actor cached_client() const;
   [[nodiscard]] caf::actor start_xtr(caf::local_actor& parent);
 
   const node_context& node_;
@@ -80,7 +79,7 @@ private:
   /// Its threads call the store client, so close() ends them while the actor system is there.
   std::shared_ptr<set_followers> sets_;
   bool stops_instances_ = true;
-  std::optional<actors::edge_shared_state> shared_;
+  std::optional<edge_memory> kept_;
   edge_offload offload_;
   std::unique_ptr<dataplane::lcores> lcores_;
   std::optional<lisp::split_port> lisp_port_;

@@ -15,7 +15,9 @@ router_actor::router_actor(caf::actor_config& config, std::string node, std::sha
 caf::behavior router_actor::make_behavior() {
   watch_delegations();
   step();
-  return caf::message_handler{[this](runtime::tick_atom) { step(); }}.or_else(store_.handler());
+  return caf::message_handler{[this](runtime::tick_atom) { step(); }}
+      .or_else(store_.handler())
+      .or_else(state_.handler());
 }
 
 void router_actor::watch_delegations() {
@@ -25,7 +27,7 @@ void router_actor::watch_delegations() {
         books_.push_back(book);
   for (auto* book : books_)
     for (const auto& keys : book->key_prefixes())
-      (void)store_.watch(store::table::sets, keys, [book](const store::watch_event& event) {
+      state_.subscribe(actors::topic::prefix(store::table::sets, keys), [book](const store::watch_event& event) {
         book->follow(event, std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now()));
       });
 }

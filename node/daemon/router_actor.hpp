@@ -3,7 +3,9 @@
 //
 // Threading: it starts processes and waits for BIRD, so it has a thread of its own. State: none that a restart loses.
 
+#include "actors/state/state_client.hpp"
 #include "actors/store/client/actor_store.hpp"
+#include "actors/store/shared/names.hpp"
 #include "node/router/edge_routers.hpp"
 #include "runtime/actor/directory.hpp"
 #include "runtime/actor/observed.hpp"
@@ -32,6 +34,7 @@ private:
   const std::shared_ptr<actors::edge_offers> offers_;
   const std::shared_ptr<runtime::directory> directory_;
   actors::actor_store store_;
+  actors::state_client state_{*this, directory_->find(actors::store_cache_name)};
   std::vector<delegation_book*> books_;
   /// Those with a call under way: a second one could overtake it.
   std::set<const delegation_book*> writing_;

@@ -8,15 +8,17 @@
 namespace glocal::node {
 
 set_watcher::set_watcher(caf::actor_config& config, std::string node, store::lease_id lease,
-                         std::weak_ptr<set_followers> followers, caf::actor store_client)
+                         std::weak_ptr<set_followers> followers, caf::actor store_client, caf::actor cache)
     : runtime::observed_actor{config, "set watcher", name_at(node)}, node_{std::move(node)}, lease_{lease},
-      followers_{std::move(followers)}, store_{*this, std::move(store_client)} {}
+      followers_{std::move(followers)}, store_{*this, std::move(store_client)}, state_{*this, std::move(cache)} {}
 
 caf::behavior set_watcher::make_behavior() {
-  (void)store_.watch(store::table::sets, std::string{set_keys::all_heads},
-                     [this](const store::watch_event& event) { follow(event); });
+  state_.subscribe(actors::topic::prefix(store::table::sets, std::string{set_keys::all_heads}),
+                   [this](const store::watch_event& event) { follow(event); });
   publish_room();
-  return caf::message_handler{[this](runtime::tick_atom) { publish_room(); }}.or_else(store_.handler());
+  return caf::message_handler{[this](runtime::tick_atom) { publish_room(); }}
+      .or_else(store_.handler())
+      .or_else(state_.handler());
 }
 
 void set_watcher::follow(const store::watch_event& event) {

@@ -2,6 +2,7 @@
 // Tells an edge's followers (node/sets/set_followers.hpp) the heads of the sets, and tells the store how much memory
 // the edge has left for them. State: none that a restart loses.
 
+#include "actors/state/state_client.hpp"
 #include "actors/store/client/actor_store.hpp"
 #include "node/sets/set_followers.hpp"
 #include "runtime/actor/observed.hpp"
@@ -13,7 +14,7 @@ public:
   [[nodiscard]] static std::string name_at(const std::string& node) { return "edge/" + node + "/sets"; }
 
   set_watcher(caf::actor_config& config, std::string node, store::lease_id lease,
-              std::weak_ptr<set_followers> followers, caf::actor store_client);
+              std::weak_ptr<set_followers> followers, caf::actor store_client, caf::actor cache);
 
   caf::behavior make_behavior() override;
   [[nodiscard]] runtime::state_entries state_summary() const override;
@@ -26,6 +27,7 @@ private:
   const store::lease_id lease_;
   const std::weak_ptr<set_followers> followers_;
   actors::actor_store store_;
+  actors::state_client state_;
   std::set<std::string> names_;
   /// What the store has, and since when; nothing when that is not known.
   std::optional<std::uint64_t> room_;

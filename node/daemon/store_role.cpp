@@ -2,6 +2,7 @@
 
 #include "actors/catalogue/catalogue_keeper.hpp"
 #include "actors/digests/digest_actor.hpp"
+#include "actors/state/resolver_actor.hpp"
 #include "actors/store/membership/embedded_register.hpp"
 #include "actors/store/membership/etcd_registers.hpp"
 #include "actors/store/membership/placement_actor.hpp"
@@ -120,6 +121,9 @@ child_list store_role::task_children() const {
     settings.ring = node_.ring;
     settings.node = node_.self.name;
     return parent.spawn<actors::digest_actor>(settings, node_.client());
+  }));
+  out.push_back(named_child(actors::resolver_name, [this](caf::local_actor& parent) {
+    return parent.spawn<actors::resolver_actor>(node_.client());
   }));
   return out;
 }

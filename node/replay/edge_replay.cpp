@@ -193,9 +193,13 @@ void edge_replay::parts::start_node(const node_config& node) {
   const bool is_self = node.name == self.name;
   auto& here = nodes.at(node.name);
   const auto& driver = drivers.emplace_back(std::make_shared<imagined_driver>(config.largest_attachment_mtu()));
-  const actors::edge_shared_state shared{config.flow.capacity};
+  const edge_memory kept{config.flow.capacity};
   if (is_self)
-    traces = shared.traces;
+    traces = kept.traces;
+  auto cache = cache_settings_of(config, here);
+  cache.supply = {}; // there is no resolver
+  here.directory->add(std::string{actors::store_cache_name},
+                      simulation.own(simulation.system().spawn<actors::state_cache>(cache, client_at(node.name))));
   auto children = edge_children({.config = config,
                                  .self = node,
                                  .fast_path = is_self ? static_cast<dataplane::southbound&>(border) : blind[node.name],
@@ -203,9 +207,8 @@ void edge_replay::parts::start_node(const node_config& node) {
                                  .driver = driver,
                                  .lease = drivers.size(),
                                  .client = [this, name = node.name] { return client_at(name); },
-                                 .uncached_client = [this, name = node.name] { return client_at(name); },
                                  .directory = here.directory,
-                                 .shared = shared,
+                                 .kept = kept,
                                  .has_threads = false,
                                  .checks_functions = false,
                                  .transport = here});

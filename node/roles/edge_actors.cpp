@@ -13,6 +13,7 @@
 #include "node/config/config_routing.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 namespace glocal::node {
@@ -24,12 +25,22 @@ namespace {
 /// The switch's own bound on holds is this much longer than the decision's, so that the service's policy speaks first.
 constexpr auto hold_grace = 500ms;
 
-std::vector<ip_address> rlocs_of(const cluster_config& config) {
-  std::vector<ip_address> out;
-  for (const auto* edge : config.nodes_with(role::edge))
+/// The list of edges, as far as the cluster file has it.
+std::vector<actors::known_edge> edges_of(const cluster_config& config) {
+  std::vector<actors::known_edge> out;
+  for (const auto* edge : config.nodes_with(role::edge)) {
+    auto& known = out.emplace_back(edge->name);
     for (const auto* port : edge->underlay_ports())
-      out.push_back(port->rloc.address);
+      known.rlocs.push_back(port->rloc.address);
+    known.further_rlocs.assign(known.rlocs.begin() + 1, known.rlocs.end());
+    known.takes_vxlan = edge->openflow.has_value();
+  }
   return out;
+}
+
+/// Of the entries of the cache, how many a thing stands for. Without a bound it has room for any number.
+std::size_t room_for(const cluster_config& config, std::size_t entries_of_each) {
+  return config.store.cache_entries == 0 ? SIZE_MAX : config.store.cache_entries / entries_of_each;
 }
 
 /// Whether other edges may take over its flows.
@@ -63,7 +74,7 @@ bool has_redundant_edges(const cluster_config& config) {
 }
 
 void watch_locators(const edge_surroundings& here, actors::link_prober_settings& settings) {
-  settings.offers = here.shared.offers;
+  settings.offers = here.kept.offers;
   if (has_redundant_edges(here.config)) {
     // Twice as often, so that a dead border is known before TCP's second retransmission, 0.6 s after the loss.
     settings.period /= 2;
@@ -128,10 +139,18 @@ dataplane::switch_config switch_tables_of(const cluster_config& config) {
   out.packet_in_delay = config.flow.packet_in_delay;
   out.packet_ins_per_port = config.flow.new_flows_per_port;
   out.packet_ins_per_tenant = config.flow.new_flows_per_tenant;
-  for (const auto& node : config.nodes)
-    for (const auto* port : node.underlay_ports())
-      if (node.openflow && port->rloc.address.is_v4())
-        out.vxlan_rlocs.push_back(port->rloc.address);
+  for (const auto& edge : edges_of(config))
+    for (const auto& rloc : edge.rlocs)
+      if (edge.takes_vxlan && rloc.is_v4())
+        out.vxlan_rlocs.push_back(rloc);
+  return out;
+}
+
+actors::state_cache_settings cache_settings_of(const cluster_config& config, runtime::transport transport) {
+  actors::state_cache_settings out{
+      {{config.store.cache_entries, config.store.cache_bytes}}, edges_of(config), std::move(transport)};
+  for (const auto* node : config.nodes_with(role::store))
+    out.supply.resolvers.push_back(node->name);
   return out;
 }
 
@@ -149,7 +168,13 @@ std::vector<runtime::child_spec> edge_children(edge_surroundings in) {
     children.push_back(std::move(spec));
   };
   add(actors::edge_names::switch_agent(name), [here](caf::local_actor& parent, const caf::actor&) {
-    actors::switch_agent_settings settings{here->shared};
+    actors::switch_agent_settings settings;
+    settings.traces = here->kept.traces;
+    settings.accounts = here->kept.accounts;
+    settings.tags = here->kept.tags;
+    settings.talkers = here->kept.talkers;
+    settings.offers = here->kept.offers;
+    settings.sets = here->kept.sets;
     settings.node = here->self.name;
     settings.ports = here->ports.ports;
     settings.projection = here->config.flow.key;
@@ -161,19 +186,29 @@ std::vector<runtime::child_spec> edge_children(edge_surroundings in) {
     settings.flow_capacity = here->config.flow.capacity;
     settings.decision_deadline = here->config.flow.hold_timeout;
     settings.detached_compiler = here->has_threads;
-    settings.trusted_rlocs = rlocs_of(here->config);
+    // Each is a row and its cover.
+    constexpr std::size_t bytes_of_host = 512;
+    settings.most_host_mappings = std::min(room_for(here->config, 2), here->config.store.cache_bytes / bytes_of_host);
     return parent.spawn<actors::switch_agent>(settings, here->fast_path, here->client(), here->directory);
   });
   if (!here->secret_file.empty())
     add(actors::edge_names::secret_keeper(name), [here](caf::local_actor& parent, const caf::actor&) {
       const auto& node = here->self.name;
-      const auto client = here->uncached_client();
+      const auto client = here->client();
       return here->has_threads
                  ? parent.spawn<actors::secret_keeper, caf::detached>(node, here->secret_file, client, here->directory)
                  : parent.spawn<actors::secret_keeper>(node, here->secret_file, client, here->directory);
     });
   add(actors::edge_names::controller(name), [here](caf::local_actor& parent, caf::actor supervisor) {
-    actors::edge_controller_settings settings{here->shared};
+    actors::edge_controller_settings settings;
+    settings.traces = here->kept.traces;
+    settings.sets = here->kept.sets;
+    settings.left_rows = here->kept.left_rows;
+    settings.reserve = here->kept.reserve;
+    settings.tenants =
+        here->ports.attachments | std::views::transform(&actors::attachment_view::tenant) | std::ranges::to<std::set>();
+    constexpr std::size_t entries_of_module = 256;
+    settings.most_modules_ahead = room_for(here->config, entries_of_module);
     settings.node = here->self.name;
     settings.lease = here->lease;
     settings.lease_ttl = here->config.store.lease_ttl;
@@ -194,25 +229,27 @@ std::vector<runtime::child_spec> edge_children(edge_surroundings in) {
       for (const auto& prefix : attachment.prefixes)
         if (!attachment.is_shared)
           settings.mappings.push_back({attachment.tenant, prefix, here->self.name, settings.rloc});
-    return parent.spawn<actors::edge_controller>(settings, std::move(supervisor), here->uncached_client(),
-                                                 here->directory);
+    return parent.spawn<actors::edge_controller>(settings, std::move(supervisor), here->client(), here->directory);
   });
   add(actors::locator_keeper_name(name), [here](caf::local_actor& parent, const caf::actor&) {
     const auto& self = here->self;
     const actors::locator_keeper_settings settings{self.name, self.underlay->rloc.address,
                                                    actors::eid_lease_of(self.name, here->lease),
-                                                   here->ports.attachments, here->shared.offers};
-    return parent.spawn<actors::locator_keeper>(settings, here->fast_path.statistics(), here->client());
+                                                   here->ports.attachments, here->kept.offers};
+    return parent.spawn<actors::locator_keeper>(settings, here->fast_path.statistics(), here->client(),
+                                                here->directory->find(actors::store_cache_name));
   });
   add(actors::edge_names::path_keeper(name), [here](caf::local_actor& parent, const caf::actor&) {
-    actors::path_keeper_settings settings{here->shared};
+    actors::path_keeper_settings settings;
+    settings.accounts = here->kept.accounts;
     settings.node = here->self.name;
     settings.seed = hash_text(here->self.name, here->lease);
     settings.transport = here->transport;
     return parent.spawn<actors::path_keeper>(settings, here->fast_path.statistics(), here->client(), here->directory);
   });
   add(actors::edge_names::instance_mover(name), [here](caf::local_actor& parent, const caf::actor&) {
-    return parent.spawn<actors::instance_mover>(actors::instance_mover_settings{here->self.name}, here->client());
+    return parent.spawn<actors::instance_mover>(actors::instance_mover_settings{here->self.name}, here->client(),
+                                                here->directory->find(actors::store_cache_name));
   });
   if (here->checks_functions)
     add(actors::edge_names::link_prober(name), [here](caf::local_actor& parent, const caf::actor&) {
@@ -221,22 +258,22 @@ std::vector<runtime::child_spec> edge_children(edge_surroundings in) {
       settings.lease = here->lease;
       settings.underlays = here->ports.underlays;
       watch_locators(*here, settings);
-      const auto rlocs = rlocs_of(here->config);
+      const auto edges = edges_of(here->config);
       const auto ports = here->self.underlay_ports();
       for (std::size_t i = 0; i < ports.size(); ++i)
-        if (std::ranges::find(rlocs, ports[i]->gateway) == rlocs.end())
+        if (std::ranges::none_of(
+                edges, [&](const auto& edge) { return std::ranges::contains(edge.rlocs, ports[i]->gateway); }))
           settings.gateways.emplace(settings.underlays[i], ports[i]->gateway);
-      for (const auto* edge : here->config.nodes_with(role::edge))
-        for (const auto& other : edge->underlay->also)
-          settings.further_rlocs[edge->name].push_back(other.rloc.address);
       return parent.spawn<actors::link_prober>(settings, here->fast_path.statistics(), here->client(), here->directory);
     });
   add(actors::edge_names::translation_keeper(name), [here](caf::local_actor& parent, const caf::actor&) {
     const actors::translation_keeper_settings settings{here->self.name, here->lease, here->has_threads};
-    return parent.spawn<actors::translation_keeper>(settings, here->driver, here->uncached_client(), here->directory);
+    return parent.spawn<actors::translation_keeper>(settings, here->driver, here->client(), here->directory);
   });
   add(actors::edge_names::vnf_host(name), [here](caf::local_actor& parent, caf::actor supervisor) {
-    actors::vnf_host_settings settings{here->shared};
+    actors::vnf_host_settings settings;
+    settings.hosted = here->kept.hosted;
+    settings.tags = here->kept.tags;
     settings.node = here->self.name;
     settings.rloc = here->self.underlay->rloc.address;
     settings.lease = here->lease;
@@ -244,7 +281,7 @@ std::vector<runtime::child_spec> edge_children(edge_surroundings in) {
     settings.detached_driver = here->has_threads;
     settings.checks_functions = here->checks_functions;
     return parent.spawn<actors::vnf_host>(settings, here->driver, here->fast_path.statistics(), std::move(supervisor),
-                                          here->uncached_client(), here->directory);
+                                          here->client(), here->directory);
   });
   return children;
 }

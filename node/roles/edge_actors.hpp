@@ -1,8 +1,15 @@
 #pragma once
 // The actors of one edge, as its cluster file wants them: the same on a running node and in a replay.
 
-#include "actors/edge/shared/edge_shared_state.hpp"
+#include "actors/edge/shared/edge_offers.hpp"
+#include "actors/edge/shared/edge_sets.hpp"
+#include "actors/edge/shared/left_rows.hpp"
+#include "actors/edge/shared/path_accounts.hpp"
+#include "actors/edge/shared/path_tags.hpp"
+#include "actors/edge/shared/talkers.hpp"
+#include "actors/edge/shared/trace_book.hpp"
 #include "actors/edge/vnf/vnf_host.hpp"
+#include "actors/state/state_cache.hpp"
 #include "dataplane/southbound/southbound.hpp"
 #include "dataplane/switch/tables/switch_config.hpp"
 #include "node/roles/edge_ports.hpp"
@@ -18,6 +25,26 @@
 
 namespace glocal::node {
 
+/// What the node keeps for an edge's actors, because it outlives their restarts as the switch and the instances do, or
+/// because the API reads it. Each actor gets only the parts that it uses. None of it is global state.
+struct edge_memory {
+  /// @param reserved_flows how many flows the controller takes memory for in advance.
+  /// @param tags_directory where VLAN tags are kept for the edge's next process; empty: nowhere.
+  explicit edge_memory(std::size_t reserved_flows, std::filesystem::path tags_directory = {})
+      : tags{std::make_shared<actors::path_tags>(std::move(tags_directory))},
+        reserve{std::make_shared<actors::flow_reserve>(reserved_flows)} {}
+
+  std::shared_ptr<actors::trace_book> traces = std::make_shared<actors::trace_book>();
+  std::shared_ptr<actors::path_accounts> accounts = std::make_shared<actors::path_accounts>();
+  std::shared_ptr<actors::talkers> talkers = std::make_shared<actors::talkers>();
+  std::shared_ptr<actors::hosted_instances> hosted = std::make_shared<actors::hosted_instances>();
+  std::shared_ptr<actors::left_rows> left_rows = std::make_shared<actors::left_rows>();
+  std::shared_ptr<actors::edge_offers> offers = std::make_shared<actors::edge_offers>();
+  std::shared_ptr<actors::edge_sets> sets = std::make_shared<actors::edge_sets>();
+  std::shared_ptr<actors::path_tags> tags;
+  std::shared_ptr<actors::flow_reserve> reserve;
+};
+
 struct edge_surroundings {
   /// Both outlive the actors, as does `fast_path`.
   const cluster_config& config;
@@ -29,10 +56,9 @@ struct edge_surroundings {
   store::lease_id lease = 0;
   /// The node's store client, asked for when an actor is made: it may have been restarted.
   std::function<caf::actor()> client;
-  /// The same without the cache that may be in front of it.
-  std::function<caf::actor()> uncached_client;
+  /// It has the edge's cache by then.
   std::shared_ptr<runtime::directory> directory;
-  actors::edge_shared_state shared;
+  edge_memory kept;
   /// Where the cluster secret is kept. Empty where the switch has one of its own for good.
   std::filesystem::path secret_file{};
   /// As of actors::service_memory.
@@ -51,6 +77,10 @@ struct edge_surroundings {
 
 /// Children for the supervisor "edge/NAME", in the order of their start.
 [[nodiscard]] std::vector<runtime::child_spec> edge_children(edge_surroundings in);
+
+/// Of the edge's cache, which is started before those children and restarts them with it.
+[[nodiscard]] actors::state_cache_settings cache_settings_of(const cluster_config& config,
+                                                             runtime::transport transport);
 
 /// Bounds and clocks of the edge's switch.
 [[nodiscard]] dataplane::switch_config switch_tables_of(const cluster_config& config);

@@ -8,6 +8,7 @@
 #include "actors/model/move_request.hpp"
 #include "actors/model/reload_notice.hpp"
 #include "actors/model/secret_row.hpp"
+#include "actors/state/resolver_protocol.hpp"
 #include "actors/store/shared/names.hpp"
 #include "node/refusals.hpp"
 #include "store/api/own_lease.hpp"
@@ -128,7 +129,7 @@ bool node_rights::is_of_a_node(store::lease_id lease) const {
 bool node_rights::may_send(const std::string& node, std::string_view actor, std::uint16_t kind) const {
   if (actor == actors::store_node_name && is_client_frame(kind))
     return true;
-  if (actor == model::central_decider_name) // it only answers, and changes nothing
+  if (actor == model::central_decider_name || actor == actors::resolver_name) // they only answer, and change nothing
     return is_among(roles_of(node), role::edge);
   if (kind == actors::mano_kind::provisional_path && actor.starts_with("edge/") && actor.ends_with("/paths"))
     return is_among(roles_of(node), role::edge); // which may write paths anyway

@@ -2,6 +2,7 @@
 
 #include "actors/edge/service/central_link.hpp"
 #include "actors/edge/vnf/vnf_host.hpp"
+#include "actors/state/resolver_protocol.hpp"
 #include "runtime/transport/frame.hpp"
 #include "store/protocol/codec.hpp"
 
@@ -45,6 +46,8 @@ std::string kind_name(std::uint16_t kind) {
   case actors::mano_kind::lifecycle_reply: return "mano.lifecycle_reply";
   case actors::central_kind::question: return "edge.chain_question";
   case actors::central_kind::answer: return "edge.chain_answer";
+  case actors::resolver_kind::request: return "edge.resolver_request";
+  case actors::resolver_kind::reply: return "edge.resolver_reply";
   default: break;
   }
   char text[8];

@@ -5,6 +5,7 @@
 #include "dataplane/southbound/southbound.hpp"
 #include "dataplane/wire/drop_reason.hpp"
 #include "node/refusals.hpp"
+#include "node/telemetry/cache_figures.hpp"
 #include "node/telemetry/exposition.hpp"
 #include "node/telemetry/kind_names.hpp"
 
@@ -313,33 +314,27 @@ void add_flow_records(exposition& out, const records& all) {
 }
 
 void add_store_cache(exposition& out, const records& all) {
-  const auto caches = of_kind(all, "store cache");
-  const auto by_table = [&](const actor_record& cache, auto&& add) {
-    for (const auto of : store::all_tables)
-      if (const std::string name{store::name(of)}; cache.state.find(name + "_live") != nullptr)
-        add(name);
-  };
+  const auto cache = cache_figures_of(all);
+  const auto tables = cache ? cache->tables : decltype(cache->tables){};
   out.family("glocal_store_cache_reads_total", "counter",
-             "Reads of the edge's cache: hit, miss, or suspect (its watch was not live).");
-  for (const auto* cache : caches)
-    by_table(*cache, [&](const std::string& name) {
-      for (const auto& [outcome, key] :
-           {std::pair{"hit", "_hits"}, std::pair{"miss", "_misses"}, std::pair{"suspect", "_suspect"}})
-        out.add({{"table", name}, {"outcome", outcome}}, cache->state.number(name + key));
-    });
-  out.family("glocal_store_cache_live", "gauge", "1 while the table's watch is live, else 0: reads go to the store.");
-  for (const auto* cache : caches)
-    by_table(*cache, [&](const std::string& name) {
-      out.add({{"table", name}}, std::uint64_t{cache->state.flag(name + "_live")});
-    });
-  for (const auto& [name, type, key, help] :
-       {summarised{"glocal_store_cache_entries", "gauge", "entries", "Entries the cache holds."},
-        summarised{"glocal_store_cache_bytes", "gauge", "bytes", "Bytes that the cache's entries take."},
-        summarised{"glocal_store_cache_evictions_total", "counter", "evictions", "Entries evicted from the cache."}}) {
+             "What the edge needed of its cache: hit, miss, or suspect (it was there, but no changes arrived).");
+  for (const auto& [name, table] : tables)
+    for (const auto& [outcome, count] :
+         {std::pair{"hit", table.hits}, std::pair{"miss", table.misses}, std::pair{"suspect", table.suspect}})
+      out.add({{"table", name}, {"outcome", outcome}}, count);
+  out.family("glocal_store_cache_live", "gauge", "1 while changes of the table arrive, else 0.");
+  for (const auto& [name, table] : tables)
+    out.add({{"table", name}}, std::uint64_t{table.is_live});
+  const auto add = [&](const char* name, const char* type, const char* help, auto cache_figures::* figure) {
     out.family(name, type, help);
-    for (const auto* cache : caches)
-      out.add({}, cache->state.number(key));
-  }
+    if (cache)
+      out.add({}, std::uint64_t{(*cache).*figure});
+  };
+  add("glocal_store_cache_entries", "gauge", "Entries the cache holds.", &cache_figures::entries);
+  add("glocal_store_cache_bytes", "gauge", "Bytes that the cache's entries take.", &cache_figures::bytes);
+  add("glocal_store_cache_evictions_total", "counter", "Entries evicted from the cache.", &cache_figures::evictions);
+  add("glocal_store_cache_on_demand", "gauge", "1 while the edge pulls its state on demand, 0 while it holds all.",
+      &cache_figures::is_on_demand);
 }
 
 void add_map_server(exposition& out, const records& all) {

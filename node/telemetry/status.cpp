@@ -1,6 +1,7 @@
 #include "node/telemetry/status.hpp"
 
 #include "dataplane/wire/drop_reason.hpp"
+#include "node/telemetry/cache_figures.hpp"
 #include "node/telemetry/kind_names.hpp"
 #include "node/telemetry/object_writer.hpp"
 
@@ -86,6 +87,21 @@ json ports_json(const status_sources& sources) {
   return ports;
 }
 
+json cache_json(const cache_figures& cache) {
+  std::uint64_t hits = 0, misses = 0;
+  for (const auto& [name, table] : cache.tables) {
+    hits += table.hits + table.suspect;
+    misses += table.misses;
+  }
+  return {{"on_demand", cache.is_on_demand},
+          {"resolver", cache.resolver},
+          {"entries", cache.entries},
+          {"bytes", cache.bytes},
+          {"hits", hits},
+          {"misses", misses},
+          {"evictions", cache.evictions}};
+}
+
 json edge_status(const status_sources& sources, const std::vector<actor_record>& records) {
   auto out = counters_json(sources);
   bool ready = true;
@@ -100,18 +116,20 @@ json edge_status(const status_sources& sources, const std::vector<actor_record>&
     out["paths_resolved"] = agent->state.number("paths_resolved");
     out["flows_looked_up"] = agent->state.number("flows_looked_up");
   }
+  out["services"] = json::array();
   for (const auto* controller : all_ready("edge controller", true))
-    out["lost_services"] = controller->state.get<runtime::state_list>("lost_services");
+    for (const auto* key : {"services", "lost_services"})
+      out[key] = controller->state.get<runtime::state_list>(key);
+  if (const auto cache = cache_figures_of(records))
+    out["cache"] = cache_json(*cache);
   for (const auto* watcher : of_kind(records, "set watcher"))
     for (const auto* key : {"lost_sets", "missing_sets"})
       out[key] = watcher->state.get<runtime::state_list>(key);
   all_ready("secret keeper", false);
   all_ready("locator keeper", false);
-  json services = json::array(), unserved = json::array();
+  json unserved = json::array();
   std::uint64_t decided = 0, adopted = 0, cached = 0, refused = 0;
   for (const auto* module : all_ready("service module", false)) {
-    if (!module->state.flag("removed"))
-      services.push_back(module->state.text("service"));
     if (!module->state.flag("removed") && !module->state.flag("has_instances"))
       unserved.push_back(module->state.text("service"));
     decided += module->state.number("decided");
@@ -120,7 +138,6 @@ json edge_status(const status_sources& sources, const std::vector<actor_record>&
     refused +=
         module->state.number("no_candidate") + module->state.number("store_failures") + module->state.number("no_mano");
   }
-  out["services"] = services;
   out["services_without_instances"] = unserved;
   out["decided"] = decided;
   out["adopted"] = adopted;

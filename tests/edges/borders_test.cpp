@@ -25,7 +25,9 @@ const std::vector<std::string> subscriber_edges{"sub1", "sub2"}, border_edges{"b
 
 node::cluster_config draw_provider(sim::dice& dice, bool is_v4, const std::vector<std::string>& chain) {
   std::string text = "cluster: provider\nmanagement: 10.255.0.0/24\nunderlay: {mtu: 1700, routers: [core]}\n"
-                     "store: {lease_ttl: 5s}\n"
+                     "store: {lease_ttl: 5s" +
+                     std::string{draw_cache(dice)} +
+                     "}\n"
                      "flow: {idle_timeout: 20s, established_timeout: 200s, closed_linger: 2s, capacity: 4096, "
                      "paths: 4096, neighbours: 2048}\n"
                      "vnf_classes:\n  - {name: fw, setup: ['true']}\n  - {name: nat, setup: ['true'], rewrites: true}\n"

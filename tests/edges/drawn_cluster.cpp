@@ -65,8 +65,10 @@ std::string flow_text(sim::dice& dice, const outline& it) {
 }
 
 std::string classes_text(sim::dice& dice, const outline& it) {
+  // The matches of 3-tuples have each subscriber at either end.
   const auto plain =
-      fmt::format("setup: ['true']{}", it.of == size::large ? ", health: {period: 400ms, failures: 3}" : "");
+      fmt::format("setup: ['true']{}{}", it.of == size::large ? ", health: {period: 400ms, failures: 3}" : "",
+                  it.has_three_tuples ? ", sides: false" : "");
   const auto common = fmt::format("{}, tenants: [{}]", plain, it.tenant);
   const auto* const transfer = ", transfer: {export: export, import: import}";
   auto out = fmt::format("vnf_classes:\n  - {{name: fw, {}{}}}\n", common, sometimes(dice, 0.7, transfer));
@@ -158,7 +160,7 @@ std::string service_text(sim::dice& dice, const outline& it, std::string_view pr
 node::cluster_config draw_cluster(sim::dice& dice, size of) {
   const auto it = draw_outline(dice, of);
   std::string text = "cluster: drawn\nmanagement: 10.255.0.0/24\nunderlay: {mtu: 1700, routers: [core]}\n";
-  text += fmt::format("store: {{lease_ttl: 5s{}}}\n", sometimes(dice, 0.15, ", cache: off"));
+  text += fmt::format("store: {{lease_ttl: 5s{}}}\n", draw_cache(dice));
   text += flow_text(dice, it);
   text += classes_text(dice, it);
   text += nodes_text(dice, it);
@@ -184,6 +186,10 @@ simulated_cluster::tuning draw_tuning(sim::dice& dice, size of) {
   if (dice.chance(0.3))
     out.paths = {.paths_kept = 0, .pause = std::chrono::seconds{30}};
   return out;
+}
+
+std::string_view draw_cache(sim::dice& dice) {
+  return any<std::string_view>(dice, {"", "", "", ", cache: off", ", cache: {entries: 1}", ", cache: {entries: 1}"});
 }
 
 std::vector<std::string> draw_chain(sim::dice& dice) {

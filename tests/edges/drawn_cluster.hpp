@@ -33,6 +33,8 @@ const Value& any(sim::dice& dice, const std::vector<Value>& of) {
 /// Its text is logged at level debug.
 [[nodiscard]] node::cluster_config draw_cluster(sim::dice& dice, size of);
 [[nodiscard]] simulated_cluster::tuning draw_tuning(sim::dice& dice, size of);
+/// What follows other keys of `store`. With the smallest cache, edges pull all their state on demand.
+[[nodiscard]] std::string_view draw_cache(sim::dice& dice);
 /// Of class names.
 [[nodiscard]] std::vector<std::string> draw_chain(sim::dice& dice);
 /// As a Map-Server would write it, of a LISP site with one host.

@@ -255,6 +255,7 @@ void check_story(std::uint64_t seed, size of) {
   check_scales_in(it);
   if (of == size::large)
     await_replacements(it);
+  tell_state(it);
   check_instances(it.cluster);
   check_places(it.cluster);
   check_actors(it.cluster);

@@ -4,7 +4,7 @@
 #include "actors/digests/digest_actor.hpp"
 #include "actors/edge/agent/secret_keeper.hpp"
 #include "actors/edge/shared/messages.hpp"
-#include "actors/store/client/store_cache.hpp"
+#include "actors/state/resolver_actor.hpp"
 #include "actors/store/client/store_client.hpp"
 #include "actors/store/membership/placement_actor.hpp"
 #include "actors/store/server/store_node.hpp"
@@ -119,7 +119,7 @@ struct simulated_cluster::fast_path final : node::replayed_border {
       return;
     }
     (void)group.submit(dataplane::set_known_rlocs{eids.rlocs});
-    (void)group.submit(dataplane::set_mappings{eids.routes});
+    (void)group.submit(dataplane::set_mappings{eids.routes, {eids.covered}});
   }
   [[nodiscard]] std::vector<std::unique_ptr<dataplane::lcore_channel>> channels(dataplane::lcore_channel::sizes rings) {
     std::vector<std::unique_ptr<dataplane::lcore_channel>> out(spread.lcores());
@@ -132,13 +132,15 @@ struct simulated_cluster::fast_path final : node::replayed_border {
     const auto* mappings = std::get_if<dataplane::set_mappings>(&order);
     const auto* known = std::get_if<dataplane::set_known_rlocs>(&order);
     dataplane::eid_tables next{mappings != nullptr ? mappings->table : eids.routes,
-                               known != nullptr ? known->table : eids.rlocs};
+                               known != nullptr ? known->table : eids.rlocs,
+                               mappings != nullptr ? mappings->coverage.prefixes : eids.covered};
     const auto taken = node::replayed_border::submit(std::move(order));
     if (taken)
       eids = std::move(next);
     return taken;
   }
   [[nodiscard]] bool has_mappings() const override { return eids.routes != nullptr; }
+  [[nodiscard]] dataplane::eid_coverage coverage() const override { return {eids.covered}; }
   [[nodiscard]] dataplane::port_state state_of(dataplane::port_id id) const override {
     using enum dataplane::port_state;
     const auto* port = find(id);
@@ -168,12 +170,19 @@ simulated_cluster::simulated_cluster(node::cluster_config of, tuning tuned, std:
   for (const auto* each : config.nodes_with(node::role::store))
     stores.push_back({each->name, ""});
   ring_ = std::make_shared<const store::hash_ring>(*store::hash_ring::make(stores, 8));
-  for (const auto& each : config.nodes)
-    reload(each.name, config);
-  const auto desk = simulation.node(std::string{operator_node});
-  operator_client_ = simulation.own(simulation.system().spawn<actors::store_client>(
-      actors::store_client_settings{ring_, config.replica_count()}, desk));
-  desk.directory->add(std::string{actors::store_client_name}, operator_client_);
+  for (const auto file = std::make_shared<const node::cluster_config>(config); const auto& each : file->nodes) {
+    machines[each.name].file = file;
+    machines[each.name].config = &each;
+    start(each.name);
+  }
+  operator_client_ = start_store_client(simulation.node(std::string{operator_node}));
+}
+
+caf::actor simulated_cluster::start_store_client(const runtime::transport& at) {
+  const auto client = simulation.own(simulation.system().spawn<actors::store_client>(
+      actors::store_client_settings{ring_, config.replica_count()}, at));
+  at.directory->add(std::string{actors::store_client_name}, client);
+  return client;
 }
 
 simulated_cluster::~simulated_cluster() {
@@ -207,6 +216,9 @@ void simulated_cluster::start(const std::string& name) {
     const auto ports = node::edge_ports_of(*it.file, *it.config);
     if (std::exchange(it.ports_of_eids, fingerprint_of(ports)) != fingerprint_of(ports))
       it.eids = {};
+    it.rlocs.clear();
+    for (const auto* port : it.config->underlay_ports())
+      it.rlocs.push_back(port->rloc.address);
     auto tables = node::switch_tables_of(*it.file);
     tables.awaits_rules = true;
     tables.secrets = actors::kept_secrets(directory_ / (name + ".secret"));
@@ -256,15 +268,13 @@ std::vector<runtime::child_spec> simulated_cluster::children_of(machine& it) {
       settings.node = self.name;
       return parent.spawn<actors::digest_actor>(settings, client());
     });
+    add(actors::resolver_name,
+        [client](caf::local_actor& parent) { return parent.spawn<actors::resolver_actor>(client()); });
   }
   if (self.has(node::role::edge)) {
-    const bool has_cache = config.store.cache_entries != 0;
-    if (has_cache)
-      add(actors::store_cache_name, [this, client](caf::local_actor& parent) {
-        return parent.spawn<actors::store_cache>(
-            store::cache_options{config.store.cache_entries, config.store.cache_bytes}, client());
-      });
-    const auto front = has_cache ? actors::store_cache_name : actors::store_client_name;
+    add(actors::store_cache_name, [&it, client](caf::local_actor& parent) {
+      return parent.spawn<actors::state_cache>(node::cache_settings_of(*it.file, it.transport), client());
+    });
     const node::edge_surroundings here{
         .config = *it.file,
         .self = self,
@@ -272,14 +282,13 @@ std::vector<runtime::child_spec> simulated_cluster::children_of(machine& it) {
         .ports = node::edge_ports_of(*it.file, self),
         .driver = it.functions,
         .lease = lease_of(self.name),
-        .client = [&it, front] { return it.transport.directory->find(front); },
-        .uncached_client = client,
+        .client = client,
         .directory = it.transport.directory,
-        .shared = actors::edge_shared_state{it.file->flow.capacity, directory_ / (self.name + ".tags")},
+        .kept = node::edge_memory{it.file->flow.capacity, directory_ / (self.name + ".tags")},
         .secret_file = directory_ / (self.name + ".secret"),
         .leases_file = directory_ / (self.name + ".leases"),
         .has_threads = false};
-    it.offers = here.shared.offers;
+    it.offers = here.kept.offers;
     add("edge/" + self.name, [here](caf::local_actor& parent) {
       return parent.spawn<runtime::supervisor>("edge/" + here.self.name, runtime::supervisor_options{},
                                                node::edge_children(here), here.directory);
@@ -335,9 +344,13 @@ std::map<std::string, std::string> simulated_cluster::state_of(const std::string
   return {};
 }
 
+store::batch_reply simulated_cluster::execute_all(const store::batch& operations) {
+  return await<store::batch_reply>(*this, operator_client_,
+                                   [&](store::store& at, const auto& answer) { at.execute(operations, answer); });
+}
+
 std::optional<store::op_result> simulated_cluster::execute(store::operation operation) {
-  const auto done = await<store::batch_reply>(
-      *this, operator_client_, [&](store::store& at, const auto& answer) { at.execute({operation}, answer); });
+  const auto done = execute_all({std::move(operation)});
   return done ? std::optional{done->front()} : std::nullopt;
 }
 
@@ -442,7 +455,7 @@ void simulated_cluster::send_in_underlay(const bytes& frame) {
 void simulated_cluster::carry_in_underlay(const machine* from, const ip_address& destination, const bytes& frame) {
   const auto on_wires = wires_.size();
   for (auto& [name, to] : machines)
-    if (to.edge && !to.unplugged.contains(destination))
+    if (to.edge && std::ranges::contains(to.rlocs, destination) && !to.unplugged.contains(destination))
       for (const auto& [id, port] : to.edge->ports()) {
         if (port.is_arm()) // they are behind all others, and may be hundreds
           break;

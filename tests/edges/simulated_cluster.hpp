@@ -77,6 +77,7 @@ public:
     dataplane::eid_tables eids;
     std::uint64_t ports_of_eids = 0;
     std::shared_ptr<fast_path> edge;
+    std::vector<ip_address> rlocs;
     /// Of its latest process.
     std::shared_ptr<actors::edge_offers> offers;
     /// Of each frame that it sends into the underlay, and into a function; null: none.
@@ -107,6 +108,8 @@ public:
   void reload(const std::string& name, node::cluster_config file);
   /// Of an edge that is down: it will start cold.
   void lose_flow_file(const std::string& edge) const;
+  /// For a node that is none of the machines.
+  [[nodiscard]] caf::actor start_store_client(const runtime::transport& at);
   /// From a host.
   void send(const std::string& edge, const std::string& attachment, bytes frame);
   /// From somebody who is no edge.
@@ -116,6 +119,7 @@ public:
 
   /// As an operator does, who reaches all nodes. Time passes meanwhile. Nothing when the store does not answer.
   std::optional<store::op_result> execute(store::operation operation);
+  [[nodiscard]] store::batch_reply execute_all(const store::batch& operations);
   [[nodiscard]] std::optional<std::vector<store::entry>> scan(store::table table);
   /// Whether the change is known to be made. An empty value removes a descriptor.
   bool edit_catalogue(const std::map<std::string, std::string>& edits);

@@ -37,7 +37,7 @@ PARTS = {
                  "switch/pipeline switch/lcores functions dpdk",
     "store": "api core engine engine/rocksdb table log protocol replication client etcd history testing",
     "runtime": "actor transport tls tcp sim",
-    "actors": "policy model members store/shared store/client store/disk store/membership store/server catalogue digests lisp "
+    "actors": "policy model members store/shared store/client store/disk store/membership store/server catalogue digests state lisp "
               "edge/shared edge/agent edge/service edge/vnf edge/steering edge/records edge/xtr mano",
     "node": "config openflow drivers catalogue faults router roles sets radius http telemetry api daemon replay launcher backup",
 }

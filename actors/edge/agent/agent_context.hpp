@@ -5,8 +5,14 @@
 // Threading: used only from within the switch agent.
 
 #include "actors/edge/agent/fixed_places.hpp"
-#include "actors/edge/shared/edge_shared_state.hpp"
+#include "actors/edge/shared/edge_offers.hpp"
+#include "actors/edge/shared/edge_sets.hpp"
 #include "actors/edge/shared/edge_view.hpp"
+#include "actors/edge/shared/path_accounts.hpp"
+#include "actors/edge/shared/path_tags.hpp"
+#include "actors/edge/shared/talkers.hpp"
+#include "actors/edge/shared/trace_book.hpp"
+#include "actors/state/state_client.hpp"
 #include "actors/store/client/actor_store.hpp"
 #include "dataplane/southbound/southbound.hpp"
 #include "dataplane/wire/flow_projection.hpp"
@@ -21,9 +27,7 @@
 
 namespace glocal::actors {
 
-struct switch_agent_settings : edge_shared_state {
-  explicit switch_agent_settings(const edge_shared_state& shared) : edge_shared_state{shared} {}
-
+struct switch_agent_settings {
   std::string node;
   /// Underlay and attachments, opened at start, with their ids.
   std::vector<dataplane::port_config> ports;
@@ -31,8 +35,8 @@ struct switch_agent_settings : edge_shared_state {
   fixed_places places;
   /// The switch's.
   dataplane::flow_projection projection = dataplane::flow_projection::five_tuple;
-  /// RLOCs of the cluster's edges: who may send over the overlay before anything is published.
-  std::vector<ip_address> trusted_rlocs;
+  /// Host mappings that it keeps while the edge pulls them on demand.
+  std::size_t most_host_mappings = 32'768;
   /// Of reading flows and paths that others published. Shorter than the switch's hold_timeout.
   std::chrono::milliseconds decision_deadline{2000};
   /// So many paths stay in the switch, used or not; of more, those without flows are forgotten.
@@ -45,6 +49,15 @@ struct switch_agent_settings : edge_shared_state {
   std::size_t flow_capacity = 65'536;
   /// Its rule_compiler has a thread of its own. Else rules are not tuned.
   bool detached_compiler = false;
+
+  // The node's, which outlive the actor. None is null.
+  std::shared_ptr<trace_book> traces = std::make_shared<trace_book>();
+  /// Tells which counters are a path's. A restarted agent goes on counting where the last one stopped.
+  std::shared_ptr<path_accounts> accounts = std::make_shared<path_accounts>();
+  std::shared_ptr<path_tags> tags = std::make_shared<path_tags>();
+  std::shared_ptr<actors::talkers> talkers = std::make_shared<actors::talkers>();
+  std::shared_ptr<edge_offers> offers = std::make_shared<edge_offers>();
+  std::shared_ptr<edge_sets> sets = std::make_shared<edge_sets>();
 };
 
 struct agent_context {
@@ -54,6 +67,7 @@ struct agent_context {
   /// To read from. Commands go through the command_queue.
   dataplane::southbound& southbound;
   actor_store& store;
+  state_client& state;
   const runtime::directory& directory;
   /// Records a failure as the actor's last error.
   std::function<void(std::string)> note_error;

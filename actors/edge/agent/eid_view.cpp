@@ -15,12 +15,10 @@ bool belongs_to(const std::string& key, const std::string& key_of_eid) {
 }
 
 eid_view::place place_of(const model::eid_mapping& mapping) {
-  eid_view::place out{mapping.tenant, mapping.eid, mapping.rloc, far_end::edge, mapping.node, {}};
+  eid_view::place out{mapping.tenant, mapping.eid, mapping.rloc, far_end::edge, mapping.node};
   out.locator = mapping.locator;
-  if (mapping.registration) {
+  if (mapping.registration)
     out.behind = model::map_resolver_of(mapping) != nullptr ? far_end::unknown : far_end::site;
-    out.site_rlocs = mapping.registration->rlocs;
-  }
   return out;
 }
 
@@ -42,14 +40,7 @@ eid_view::eid_view(std::string node, const std::vector<attachment_view>& attachm
     reroute(address);
 }
 
-bool eid_view::put(const std::string& key, const model::eid_mapping& mapping, std::uint64_t version) {
-  const auto& [address, length] = mapping.eid;
-  if (length > address.bits() || mapping.eid != ip_prefix::make(address, length) ||
-      !belongs_to(key, model::keys::mapping(mapping.tenant, mapping.eid)) ||
-      mapping.locator.has_value() != (key == model::keys::locator(mapping.tenant, mapping.eid, mapping.node))) {
-    erase(key);
-    return false;
-  }
+void eid_view::put(const std::string& key, const model::eid_mapping& mapping, std::uint64_t version) {
   auto row = place_of(mapping);
   if (mapping.node == node_ && !mapping.attachment.empty())
     if (const auto port = ports_.find({mapping.tenant, mapping.attachment}); port != ports_.end()) {
@@ -60,10 +51,7 @@ bool eid_view::put(const std::string& key, const model::eid_mapping& mapping, st
     }
   const auto [known, is_new] = rows_.try_emplace(key);
   if (!is_new && known->second == row)
-    return true;
-  count_rlocs(row, +1); // first, so that an RLOC that stays is no change
-  if (!is_new)
-    count_rlocs(known->second, -1);
+    return;
   visitors_.erase(known->second.arrival);
   const tenant_eid eid{mapping.tenant, mapping.eid};
   if (known->second.locator && !row.locator)
@@ -73,12 +61,10 @@ bool eid_view::put(const std::string& key, const model::eid_mapping& mapping, st
     reroute_all(sets_.put(eid, {mapping.node, mapping.rloc, no_port, *mapping.locator}));
   else
     reroute(eid);
-  return true;
 }
 
 void eid_view::erase(const std::string& key) {
   if (const auto gone = rows_.extract(key)) {
-    count_rlocs(gone.mapped(), -1);
     visitors_.erase(gone.mapped().arrival);
     const tenant_eid eid{gone.mapped().tenant, gone.mapped().eid};
     if (gone.mapped().locator)
@@ -88,11 +74,25 @@ void eid_view::erase(const std::string& key) {
   }
 }
 
-void eid_view::trust(std::set<ip_address> rlocs) {
-  for (const auto& rloc : rlocs)
+void eid_view::trust(const std::string& edge, std::vector<ip_address> rlocs) {
+  for (const auto& rloc : rlocs) { // first, so that one that stays is no change
     count(rloc, &mentions::of_edge, +1);
-  for (const auto& rloc : std::exchange(trusted_, std::move(rlocs)))
+    mentions_.at(rloc).node = edge;
+  }
+  for (const auto& rloc : std::exchange(edges_[edge], std::move(rlocs)))
     count(rloc, &mentions::of_edge, -1);
+  if (edges_[edge].empty())
+    edges_.erase(edge);
+}
+
+void eid_view::trust_site(model::tenant_id tenant, const ip_address& rloc, bool is_known) {
+  if (tenant != 0)
+    set_rloc(route_to_rloc(rloc, far_end::site, tenant), is_known);
+  else if (is_known)
+    site_rlocs_.insert(rloc);
+  else
+    site_rlocs_.erase(rloc);
+  count(rloc, &mentions::of_site, is_known ? +1 : -1);
 }
 
 template <class Test>
@@ -170,29 +170,11 @@ void eid_view::reroute_all(const std::set<tenant_eid>& eids) {
     reroute(eid);
 }
 
-void eid_view::count_rlocs(const place& row, int by) {
-  if (row.behind == far_end::edge)
-    count(row.rloc, &mentions::of_edge, by);
-  if (row.behind == far_end::edge && by > 0)
-    mentions_.at(row.rloc).node = row.node;
-  for (const auto& rloc : row.site_rlocs)
-    count_site(row.tenant, rloc, by);
-}
-
-void eid_view::count_site(model::tenant_id tenant, const ip_address& rloc, int by) {
-  const bool is_known = (site_mentions_[{tenant, rloc}] += by) > 0;
-  if (!is_known)
-    site_mentions_.erase({tenant, rloc});
-  if (tenant != 0)
-    set_rloc(route_to_rloc(rloc, far_end::site, tenant), is_known);
-  count(rloc, &mentions::of_site, by);
-}
-
 void eid_view::count(const ip_address& rloc, int mentions::* as, int by) {
   auto& its = mentions_[rloc];
   its.*as += by;
   const bool is_known = its.of_edge + its.of_site > 0;
-  const auto as_site = site_mentions_.contains({0, rloc}) ? far_end::site : far_end::unknown;
+  const auto as_site = site_rlocs_.contains(rloc) ? far_end::site : far_end::unknown;
   // Nobody becomes a site by registering the address of an edge.
   set_rloc(route_to_rloc(rloc, its.of_edge > 0 ? far_end::edge : as_site), is_known);
   if (!is_known)

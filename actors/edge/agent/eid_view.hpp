@@ -31,8 +31,6 @@ public:
     ip_address rloc;
     dataplane::far_end behind = dataplane::far_end::edge;
     std::string node;
-    /// All that a site has registered.
-    std::vector<ip_address> site_rlocs;
     /// Of a visitor: where it is, as of eid_route; and its place among visitors().
     dataplane::port_id port = dataplane::no_port;
     std::uint16_t stay = 0;
@@ -51,12 +49,14 @@ public:
   /// @param node this edge.
   eid_view(std::string node, const std::vector<attachment_view>& attachments, fixed_places places = {});
 
-  /// False when the key is not the mapping's (model::keys): the row then counts as erased.
+  /// REQUIRES: model::keys::is_key_of(key, mapping).
   /// @param version of the row: tells one stay of a visitor from another.
-  [[nodiscard]] bool put(const std::string& key, const model::eid_mapping& mapping, std::uint64_t version = 0);
+  void put(const std::string& key, const model::eid_mapping& mapping, std::uint64_t version = 0);
   void erase(const std::string& key);
-  /// Edges that are known by other means than their mappings; replaces the former ones.
-  void trust(std::set<ip_address> rlocs);
+  /// The RLOCs of an item of the list of edges from now on; none when it has gone.
+  void trust(const std::string& edge, std::vector<ip_address> rlocs);
+  /// Whether a site of the tenant has this RLOC. REQUIRES: that is a change.
+  void trust_site(model::tenant_id tenant, const ip_address& rloc, bool is_known);
   /// As of locator_sets.
   void set_own(const own_locators& own) { reroute_all(sets_.set_own(own)); }
   void set_silent(std::set<std::string> edges) { reroute_all(sets_.set_silent(std::move(edges))); }
@@ -79,7 +79,7 @@ private:
   /// How often an address is named as an edge's, and as a site's.
   struct mentions {
     int of_edge = 0, of_site = 0;
-    /// That of the latest row that names it as an edge's.
+    /// The latest edge that has it.
     std::string node;
   };
 
@@ -87,9 +87,7 @@ private:
   [[nodiscard]] const place* first_row(const tenant_eid& of, Test&& is_good) const;
   void reroute(const tenant_eid& eid);
   void reroute_all(const std::set<tenant_eid>& eids);
-  void count_rlocs(const place& row, int by);
   void count(const ip_address& rloc, int mentions::* as, int by);
-  void count_site(model::tenant_id tenant, const ip_address& rloc, int by);
   void set_rloc(const dataplane::eid_route& route, bool is_known);
 
   const std::string node_;
@@ -101,10 +99,10 @@ private:
   std::map<std::pair<model::tenant_id, std::string>, dataplane::port_id> ports_;
   std::map<std::uint64_t, visitor> visitors_;
   std::uint64_t arrivals_ = 0;
-  std::set<ip_address> trusted_;
+  std::map<std::string, std::vector<ip_address>> edges_;
   std::map<ip_address, mentions> mentions_;
-  /// mentions::of_site, by tenant.
-  std::map<std::pair<model::tenant_id, ip_address>, int> site_mentions_;
+  /// Of tenant 0.
+  std::set<ip_address> site_rlocs_;
   dataplane::eid_editor routes_, rlocs_;
   bool have_routes_changed_ = true, have_rlocs_changed_ = true;
 };

@@ -21,9 +21,7 @@ model::eid_mapping of_site(const char* eid, const char* rloc) {
 
 /// The edge "here", with 10.1.0.0/24 at port 3, and what its switch was told last.
 struct viewer {
-  void put(const model::eid_mapping& mapping) {
-    REQUIRE(view.put(model::keys::mapping(mapping.tenant, mapping.eid), mapping));
-  }
+  void put(const model::eid_mapping& mapping) { view.put(model::keys::mapping(mapping.tenant, mapping.eid), mapping); }
   void erase(const char* eid) { view.erase(model::keys::mapping(0, parse_prefix(eid).value())); }
   std::string route(const char* address, model::tenant_id tenant = 0) {
     if (auto changed = view.changed_routes())
@@ -75,9 +73,9 @@ TEST_CASE("traffic goes to the first of merged registrations that has a locator,
   viewer it;
   const auto key = [](const char* xtr) { return model::keys::merged_mapping(0, *parse_prefix("192.0.0.0/2"), xtr); };
   it.put(of_site("192.0.0.0/24", "10.0.9.2")); // its key begins as theirs
-  REQUIRE(it.view.put(key("c"), of_site("192.0.0.0/2", "10.0.4.2")));
-  REQUIRE(it.view.put(key("b"), of_site("192.0.0.0/2", "10.0.3.2")));
-  REQUIRE(it.view.put(key("a"), of_site("192.0.0.0/2", "0.0.0.0")));
+  it.view.put(key("c"), of_site("192.0.0.0/2", "10.0.4.2"));
+  it.view.put(key("b"), of_site("192.0.0.0/2", "10.0.3.2"));
+  it.view.put(key("a"), of_site("192.0.0.0/2", "0.0.0.0"));
   CHECK(it.route("192.168.1.7") == "site 10.0.3.2");
   it.view.erase(key("b"));
   CHECK(it.route("192.168.1.7") == "site 10.0.4.2");
@@ -106,53 +104,45 @@ TEST_CASE("a visitor is local while its row names an attachment here") {
   CHECK(it.view.longest_match(0, *parse_ip("10.2.0.8"))->node == "home");
 }
 
-TEST_CASE("an RLOC is known as long as something names it, and an edge's is no site's") {
+TEST_CASE("an RLOC is known as long as the list of edges or a site has it, and an edge's is no site's") {
   viewer it;
-  it.put(of_site("192.168.1.0/24", "10.0.3.2"));
-  it.put(of_site("192.168.2.0/24", "10.0.3.2"));
-  it.erase("192.168.1.0/24");
-  CHECK(it.sender("10.0.3.2") == "site 10.0.3.2");
-  it.view.trust({*parse_ip("10.0.3.2")});
-  CHECK(it.sender("10.0.3.2") == "edge 10.0.3.2");
-  it.view.trust({});
-  CHECK(it.sender("10.0.3.2") == "site 10.0.3.2");
+  const auto rloc = *parse_ip("10.0.3.2");
   it.put(of_edge("192.168.2.0/24", "dc1", "172.16.2.2"));
+  CHECK(it.sender("172.16.2.2") == "none");
+  it.view.trust_site(0, rloc, true);
+  CHECK(it.sender("10.0.3.2") == "site 10.0.3.2");
+  it.view.trust("dc1", {rloc});
+  CHECK(it.sender("10.0.3.2") == "edge 10.0.3.2");
+  it.view.trust("dc1", {*parse_ip("172.16.2.2")});
+  CHECK(it.sender("10.0.3.2") == "site 10.0.3.2");
+  it.view.trust_site(0, rloc, false);
   CHECK(it.sender("10.0.3.2") == "none");
   CHECK(it.sender("172.16.2.2") == "edge 172.16.2.2");
 }
 
 TEST_CASE("an RLOC is a site's for the tenants that it has registered with") {
   viewer it;
-  auto site = of_site("192.168.1.0/24", "10.0.3.2");
-  it.put(site);
-  site.tenant = 5;
-  it.put(site);
+  const auto rloc = *parse_ip("10.0.3.2");
+  it.view.trust_site(0, rloc, true);
+  it.view.trust_site(5, rloc, true);
   CHECK(it.sender("10.0.3.2") == "site 10.0.3.2");
-  it.erase("192.168.1.0/24");
+  it.view.trust_site(0, rloc, false);
   CHECK(it.sender("10.0.3.2") == "unknown");
   CHECK(it.sender("10.0.3.2", 5) == "site 10.0.3.2");
   CHECK(it.sender("10.0.3.2", 6) == "none");
-  it.view.erase(model::keys::mapping(5, site.eid));
+  it.view.trust_site(5, rloc, false);
   CHECK(it.sender("10.0.3.2") == "none");
   CHECK(it.sender("10.0.3.2", 5) == "none");
 }
 
-TEST_CASE("a registration that is refreshed changes no table, and one more of the same site no RLOC") {
+TEST_CASE("a registration that is refreshed changes no table, and an edge that keeps its RLOC no RLOC") {
   viewer it;
   auto site = of_site("192.168.1.0/24", "10.0.3.2");
   it.put(site);
+  it.view.trust("dc1", {*parse_ip("172.16.2.2")});
   CHECK((it.view.changed_routes() && it.view.changed_rlocs()));
   ++site.registration.value().nonce;
   it.put(site);
-  CHECK(!it.view.changed_routes());
-  it.put(of_site("192.168.2.0/24", "10.0.3.2"));
-  CHECK((it.view.changed_routes() && !it.view.changed_rlocs()));
-}
-
-TEST_CASE("a row under another EID's key is none") {
-  viewer it;
-  it.put(of_edge("10.2.0.0/24", "dc1", "172.16.2.2"));
-  CHECK_FALSE(it.view.put("0/10.2.0.0/24", of_edge("10.3.0.0/24", "dc1", "172.16.2.2")));
-  CHECK(it.route("10.2.0.7") == "none");
-  CHECK(it.route("10.3.0.7") == "none");
+  it.view.trust("dc1", {*parse_ip("172.16.2.2")});
+  CHECK((!it.view.changed_routes() && !it.view.changed_rlocs()));
 }

@@ -23,9 +23,9 @@ std::optional<model::flow_record> record_in(const std::optional<store::entry>& r
 } // namespace
 
 flow_lookup::flow_lookup(const agent_context& context, command_queue& commands, const rule_programmer& rules,
-                         path_programmer& paths, trace_recorder& traces, listener found_own)
+                         path_programmer& paths, trace_recorder& traces, listener found_own, decider decide)
     : context_{context}, commands_{commands}, rules_{rules}, paths_{paths}, traces_{traces},
-      found_own_{std::move(found_own)} {}
+      found_own_{std::move(found_own)}, decide_{std::move(decide)} {}
 
 void flow_lookup::look_up(std::vector<packet_in> packets) {
   if (packets.empty())
@@ -83,8 +83,7 @@ void flow_lookup::look_up(std::vector<packet_in> packets) {
           paths_.install(order);
         }
         for (auto& [cookie, batch] : inbound)
-          if (const auto module = rules_.module_of(cookie))
-            context_.self.send(module, std::move(batch));
+          decide_(cookie, std::move(batch));
       });
 }
 

@@ -17,8 +17,11 @@ public:
   /// Hears of a flow that this edge had decided itself, and has forgotten in a cold start.
   using listener = std::function<void(const dataplane::flow_listed&)>;
 
+  /// Is given the connections from outside that the service with this cookie is to decide.
+  using decider = std::function<void(std::uint64_t cookie, packet_in_batch)>;
+
   flow_lookup(const agent_context& context, command_queue& commands, const rule_programmer& rules,
-              path_programmer& paths, trace_recorder& traces, listener found_own);
+              path_programmer& paths, trace_recorder& traces, listener found_own, decider decide);
 
   /// One request to the store. A flow that is found is installed; the others pass, are dropped or begin a flow, as
   /// their service says.
@@ -40,6 +43,7 @@ private:
   path_programmer& paths_;
   trace_recorder& traces_;
   const listener found_own_;
+  const decider decide_;
   inbound_policer policer_{context_.settings.flow_capacity};
   std::uint64_t looked_up_ = 0, found_ = 0, inbound_ = 0;
 };

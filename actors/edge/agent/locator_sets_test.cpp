@@ -21,7 +21,8 @@ struct locator_bench {
   void put(const char* eid, const std::string& edge, model::edge_locator says = {.is_external = true}) {
     const auto prefix = parse_prefix(eid).value();
     const auto rloc = parse_ip("172.16." + edge.substr(1) + ".2").value();
-    REQUIRE(view.put(model::keys::locator(0, prefix, edge), {0, prefix, edge, rloc, std::nullopt, {}, says}));
+    view.trust(edge, {rloc});
+    view.put(model::keys::locator(0, prefix, edge), {0, prefix, edge, rloc, std::nullopt, {}, says});
   }
   const dataplane::eid_route& route(const char* address) {
     if (auto changed = view.changed_routes())
@@ -120,17 +121,18 @@ TEST_CASE("an edge delivers what is sent to it while it drains, and passes it on
 TEST_CASE("a row of version 0.1.0 is one of the locators of its prefix") {
   locator_bench it;
   const auto all = parse_prefix("0.0.0.0/0").value();
-  REQUIRE(it.view.put(model::keys::mapping(0, all), {0, all, "old", parse_ip("172.16.9.2").value()}));
+  it.view.trust("old", {parse_ip("172.16.9.2").value()});
+  it.view.put(model::keys::mapping(0, all), {0, all, "old", parse_ip("172.16.9.2").value()});
   CHECK_FALSE(it.route("8.8.8.8").is_shared);
   it.put("0.0.0.0/0", "b1");
   CHECK(it.share_of("old") == Approx(0.5).margin(0.03));
 }
 
 TEST_CASE("a locator under another edge's key is none") {
-  locator_bench it;
   const auto all = parse_prefix("0.0.0.0/0").value();
-  CHECK_FALSE(it.view.put(model::keys::locator(0, all, "b1"),
-                          {0, all, "b2", parse_ip("172.16.2.2").value(), std::nullopt, {}, model::edge_locator{}}));
+  const model::eid_mapping row{0, all, "b2", parse_ip("172.16.2.2").value(), std::nullopt, {}, model::edge_locator{}};
+  CHECK(model::keys::is_key_of(model::keys::locator(0, all, "b2"), row));
+  CHECK_FALSE(model::keys::is_key_of(model::keys::locator(0, all, "b1"), row));
 }
 
 TEST_CASE("after a restart from the EID file flows have the locators that they had") {

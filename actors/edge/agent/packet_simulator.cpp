@@ -25,8 +25,10 @@ trace_entry foretold(trace_entry made) {
 } // namespace
 
 packet_simulator::packet_simulator(const agent_context& context, command_queue& commands, const rule_programmer& rules,
-                                   const path_view& paths, const route_programmer& routes, const trace_recorder& traces)
-    : context_{context}, commands_{commands}, rules_{rules}, paths_{paths}, routes_{routes}, traces_{traces} {}
+                                   module_table& modules, const path_view& paths, route_programmer& routes,
+                                   const trace_recorder& traces)
+    : context_{context}, commands_{commands}, rules_{rules}, modules_{modules}, paths_{paths}, routes_{routes},
+      traces_{traces} {}
 
 caf::result<foretold_walk> packet_simulator::foretell(const foretell_packet& question) {
   const auto now = context_.now();
@@ -77,7 +79,8 @@ caf::result<foretold_walk> packet_simulator::foretell(const foretell_packet& que
   auto fields = question.fields;
   if (is_its_vlan(packet.in_port)) // as the switch gets it
     fields.vlan = 0;
-  commands_.submit(probe{packet.trace, packet.in_port, make_probe_frame(fields)});
+  about->order = {packet.trace, packet.in_port, make_probe_frame(fields)};
+  commands_.submit(about->order);
   return about->promise;
 }
 
@@ -101,6 +104,8 @@ void packet_simulator::conclude(const std::shared_ptr<foretelling>& about) {
   const trace_record* route_taken = nullptr;
   for (const auto& record : about->records) {
     about->entries.push_back(foretold(describe(record, traces_.names())));
+    if (std::exchange(about->has_looked_up, false))
+      about->entries.push_back(foretold(traces_.entry(about->packet.trace, "mappings_looked_up")));
     if (record.step == trace_step::rule)
       about->packet.rule_cookie = record.value;
     else if (record.step == trace_step::path_step)
@@ -121,6 +126,8 @@ void packet_simulator::conclude(const std::shared_ptr<foretelling>& about) {
   case trace_step::packet_in:
     if (static_cast<packet_in_reason>(last.detail) == packet_in_reason::rule)
       return foretell_decision_of(about);
+    if (static_cast<packet_in_reason>(last.detail) == packet_in_reason::mapping_miss)
+      return ask_again_with_mappings(about);
     about->packet.reason = static_cast<packet_in_reason>(last.detail);
     if (about->packet.reason == packet_in_reason::eid_miss)
       return verdict(*about, "held", context_.settings.node, "until another mapping system says where the EID is");
@@ -134,8 +141,26 @@ void packet_simulator::conclude(const std::shared_ptr<foretelling>& about) {
   return route(*about, context_.settings.node);
 }
 
+void packet_simulator::ask_again_with_mappings(const std::shared_ptr<foretelling>& about) {
+  routes_.look_up(about->packet.tenant, about->packet.tuple, [this, about](bool has_them) {
+    if (!has_them || context_.now() - about->asked >= foretelling_patience)
+      return verdict(*about, "dropped", context_.settings.node, std::string{to_string(drop_reason::store_unavailable)});
+    about->records.clear();
+    about->entries.clear();
+    about->has_looked_up = true;
+    foretold_[about->packet.trace] = about;
+    commands_.submit(about->order);
+  });
+}
+
 void packet_simulator::foretell_decision_of(const std::shared_ptr<foretelling>& about) {
-  const auto module = rules_.module_of(about->packet.rule_cookie);
+  if (const auto* service = rules_.binding_of(about->packet.rule_cookie))
+    modules_.await(*service, true, [this, about](const caf::actor& module) { ask_module(about, module); });
+  else
+    ask_module(about, {});
+}
+
+void packet_simulator::ask_module(const std::shared_ptr<foretelling>& about, const caf::actor& module) {
   if (!module)
     return verdict(*about, "dropped", context_.settings.node, "hold_timeout: the service's module is not running");
   auto asked = about->packet;
@@ -197,7 +222,7 @@ void packet_simulator::foretell_path(const std::shared_ptr<foretelling>& about, 
   if (const auto* known = paths_.path(path.id))
     path = *known;
   if (!path.instances.empty())
-    return walk(*about, path, way, position);
+    return locate_and_walk(about, path, way, position);
   context_.store.get(
       store::table::paths, model::keys::path(path.id),
       [this, about, way, position](const expected<store::op_result, store::store_error>& got) {
@@ -205,8 +230,24 @@ void packet_simulator::foretell_path(const std::shared_ptr<foretelling>& about, 
         if (!read)
           return verdict(*about, "dropped", context_.settings.node,
                          std::string{to_string(got ? drop_reason::unknown_path : drop_reason::store_unavailable)});
-        walk(*about, *read, way, position);
+        locate_and_walk(about, *read, way, position);
       });
+}
+
+void packet_simulator::locate_and_walk(const std::shared_ptr<foretelling>& about, const model::service_path& path,
+                                       direction way, std::size_t position) {
+  store::batch reads;
+  for (const auto& name : path.instances)
+    if (model::is_instance(name) && paths_.instance(name) == nullptr)
+      reads.push_back(store::get_op{store::table::instances, model::keys::instance(name)});
+  if (reads.empty())
+    return walk(*about, path, way, position);
+  context_.store.execute(std::move(reads), [this, about, path, way, position](const store::batch_reply& results) {
+    for (const auto& each : results.value_or(std::vector<store::op_result>{}))
+      if (auto instance = each.found ? model::decode<model::vnf_instance>(each.found->value) : std::nullopt)
+        about->instances.emplace(each.found->key, std::move(*instance));
+    walk(*about, path, way, position);
+  });
 }
 
 /// From hop to hop, as the instances are placed now.
@@ -216,7 +257,7 @@ void packet_simulator::walk(foretelling& about, model::service_path path, direct
   const auto count = path.instances.size();
   for (auto k = position; k < count; ++k) {
     const auto& name = path.instances[way == direction::forward ? k : count - 1 - k];
-    const auto* known = paths_.instance(name);
+    const auto* known = about.instances.contains(name) ? &about.instances.at(name) : paths_.instance(name);
     if (known == nullptr)
       return verdict(about, "dropped", node, "unknown_path: nobody knows where instance " + name + " is");
     const auto& instance = *known;

@@ -5,6 +5,7 @@
 // then follows the path from hop to hop as the instances are placed now. Threading: used only from within the switch
 // agent.
 
+#include "actors/edge/agent/module_table.hpp"
 #include "actors/edge/agent/route_programmer.hpp"
 #include "actors/edge/agent/rule_programmer.hpp"
 #include "actors/edge/agent/trace_recorder.hpp"
@@ -24,7 +25,8 @@ inline constexpr std::size_t max_foretold_at_once = 16;
 class packet_simulator {
 public:
   packet_simulator(const agent_context& context, command_queue& commands, const rule_programmer& rules,
-                   const path_view& paths, const route_programmer& routes, const trace_recorder& traces);
+                   module_table& modules, const path_view& paths, route_programmer& routes,
+                   const trace_recorder& traces);
 
   /// Answers the request that the agent is handling.
   [[nodiscard]] caf::result<foretold_walk> foretell(const foretell_packet& question);
@@ -42,13 +44,22 @@ private:
     std::vector<dataplane::trace_record> records;
     std::vector<trace_entry> entries;
     std::chrono::steady_clock::time_point asked;
+    dataplane::probe order{};
+    /// The switch has been asked again, after a lookup of mappings.
+    bool has_looked_up = false;
+    /// Those of its path that the edge does not hold.
+    std::map<std::string, model::vnf_instance> instances{};
   };
 
   void conclude(const std::shared_ptr<foretelling>& about);
+  void ask_again_with_mappings(const std::shared_ptr<foretelling>& about);
+  void ask_module(const std::shared_ptr<foretelling>& about, const caf::actor& module);
   void foretell_decision_of(const std::shared_ptr<foretelling>& about);
   void foretell_lookup(const std::shared_ptr<foretelling>& about);
   void foretell_path(const std::shared_ptr<foretelling>& about, model::service_path path, dataplane::direction way,
                      std::size_t position);
+  void locate_and_walk(const std::shared_ptr<foretelling>& about, const model::service_path& path,
+                       dataplane::direction way, std::size_t position);
   void walk(foretelling& about, model::service_path path, dataplane::direction way, std::size_t position);
   void route(foretelling& about, const std::string& from);
   void verdict(foretelling& about, const std::string& result, const std::string& node, const std::string& reason = {});
@@ -56,8 +67,9 @@ private:
   const agent_context& context_;
   command_queue& commands_;
   const rule_programmer& rules_;
+  module_table& modules_;
   const path_view& paths_;
-  const route_programmer& routes_;
+  route_programmer& routes_;
   const trace_recorder& traces_;
   std::map<dataplane::trace_id, std::shared_ptr<foretelling>> foretold_;
 };

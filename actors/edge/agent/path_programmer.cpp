@@ -28,6 +28,8 @@ path_programmer::path_wait* path_programmer::wait_for_path(model::path_id id) {
     const auto [wait, is_new] = awaited_.try_emplace(id);
     if (is_new)
       vlans_.reclaim(id);
+    if (auto& subscription = subscriptions_[id]; subscription == 0)
+      subscription = context_.state.hold(topic::path(id));
     return &wait->second;
   }
   known->second.is_used = true;
@@ -65,7 +67,7 @@ void path_programmer::advance(model::path_id id) {
     return;
   }
   const auto wait = awaited_.find(id);
-  if (wait == awaited_.end() || wait->second.fetching)
+  if (wait == awaited_.end())
     return;
   const auto* path = view_.path(id);
   if (path == nullptr)
@@ -97,11 +99,14 @@ void path_programmer::advance(model::path_id id) {
     commands_.submit(order);
 }
 
+/// It may be newer than what the subscription has. Whichever is first serves.
 void path_programmer::fetch_path(model::path_id id) {
-  awaited_[id].fetching = true;
+  if (std::exchange(awaited_.at(id).fetching, true))
+    return;
   context_.store.get(store::table::paths, model::keys::path(id),
                      [this, id](expected<store::op_result, store::store_error> got) {
-                       awaited_[id].fetching = false;
+                       if (!end_fetch(id))
+                         return;
                        if (!got)
                          return give_up(id, drop_reason::store_unavailable);
                        auto path = got->found ? model::decode<model::service_path>(got->found->value) : std::nullopt;
@@ -113,13 +118,15 @@ void path_programmer::fetch_path(model::path_id id) {
 }
 
 void path_programmer::fetch_instances(model::path_id id, const std::vector<std::string>& names) {
-  awaited_[id].fetching = true;
+  if (std::exchange(awaited_.at(id).fetching, true))
+    return;
   store::batch operations;
   for (const auto& name : names)
     operations.push_back(store::get_op{store::table::instances, model::keys::instance(name)});
   context_.store.execute(
       std::move(operations), [this, id](expected<std::vector<store::op_result>, store::store_error> results) {
-        awaited_[id].fetching = false;
+        if (!end_fetch(id))
+          return;
         if (!results)
           return give_up(id, drop_reason::store_unavailable);
         for (const auto& result : *results) {
@@ -131,6 +138,11 @@ void path_programmer::fetch_instances(model::path_id id, const std::vector<std::
         }
         advance(id);
       });
+}
+
+bool path_programmer::end_fetch(model::path_id id) {
+  const auto wait = awaited_.find(id);
+  return wait != awaited_.end() && std::exchange(wait->second.fetching, false);
 }
 
 void path_programmer::give_up(model::path_id id, drop_reason reason) {
@@ -156,6 +168,7 @@ void path_programmer::give_up(model::path_id id, drop_reason reason) {
     refuse_hold(order.hold);
     tell_not_begun(order);
   }
+  let_go(id);
 }
 
 void path_programmer::tell_not_begun(const install_flow& order) {
@@ -187,15 +200,24 @@ void path_programmer::forget_idle_paths() {
   std::vector<model::path_id> idle, uncounted;
   used_lately_ = {};
   for (auto& [id, path] : programmed_) {
+    const auto idle_looks = std::exchange(path.idle_looks, 0) + 1;
     if (std::exchange(path.is_used, false)) // what was installed just now may not be counted yet
       continue;
-    if (is_known && is_idle(id, counted))
+    if (is_known && is_idle(id, counted)) {
+      path.idle_looks = idle_looks;
       idle.push_back(id);
-    else if (!context_.settings.accounts->find(id) && std::ranges::none_of(path.order.path.hops, &path_hop::vlan))
+    } else if (!context_.settings.accounts->find(id) && std::ranges::none_of(path.order.path.hops, &path_hop::vlan))
       uncounted.push_back(id);
   }
   std::ranges::sort(idle); // so that nobody's hash says which ones stay
-  idle.resize(std::min(idle.size(), programmed_.size() - std::min(programmed_.size(), context_.settings.paths_kept)));
+  const auto surplus = programmed_.size() - std::min(programmed_.size(), context_.settings.paths_kept);
+  const auto& mode = context_.state.mode();
+  const auto stays = [&](model::path_id id) {
+    return mode.is_whole || !mode.is_current || programmed_.at(id).idle_looks < looks_of_idle_path;
+  };
+  idle.erase(
+      std::remove_if(idle.begin() + static_cast<std::ptrdiff_t>(std::min(idle.size(), surplus)), idle.end(), stays),
+      idle.end());
   for (const auto id : idle)
     unprogram(id, counted, true);
   tally_.forgotten += idle.size();
@@ -214,9 +236,7 @@ void path_programmer::try_uncounted_paths(std::vector<model::path_id> unused) {
   unused.resize(std::min(unused.size(), at_once));
   for (const auto id : unused) {
     commands_.submit(remove_path{.id = id, .unless_used = true});
-    programmed_.erase(id);
-    crossings_.erase(id);
-    crossed_.erase(id);
+    forget(id);
     last_tried_ = id;
   }
 }
@@ -297,7 +317,8 @@ void path_programmer::forget_lost_paths() {
 }
 
 void path_programmer::look_for_idle_paths() {
-  if (programmed_.size() > context_.settings.paths_kept && !std::exchange(looks_for_idle_, true))
+  if (programmed_.size() > (context_.state.mode().is_whole ? context_.settings.paths_kept : 0) &&
+      !std::exchange(looks_for_idle_, true))
     context_.send_later(idle_path_look, idle_paths_due{});
 }
 
@@ -308,9 +329,32 @@ void path_programmer::unprogram(model::path_id id, const counters& counted, bool
   if (is_idle(id, counted))
     context_.settings.accounts->release(id, counted);
   used_lately_[id / 2 % used_lately_.size()].reset();
-  programmed_.erase(id);
+  forget(id);
+}
+
+void path_programmer::forget(model::path_id id) {
+  if (const auto gone = programmed_.extract(id); gone && --services_.at(gone.mapped().service) == 0)
+    services_.erase(gone.mapped().service);
   crossings_.erase(id);
   crossed_.erase(id);
+  let_go(id);
+}
+
+void path_programmer::let_go(model::path_id id) {
+  if (!programmed_.contains(id) && !awaited_.contains(id))
+    if (const auto gone = subscriptions_.extract(id))
+      context_.state.unsubscribe(gone.mapped());
+}
+
+void path_programmer::tick() {
+  if (const auto& mode = context_.state.mode(); mode.is_whole || !mode.is_current)
+    return;
+  const auto [paths, instances] = view_.take_unconfirmed();
+  for (const auto id : paths)
+    follow_path(id);
+  for (const auto& name : instances)
+    follow_instance(name);
+  look_for_idle_paths();
 }
 
 bool path_programmer::program(const model::service_path& path) {
@@ -334,8 +378,12 @@ bool path_programmer::program(const model::service_path& path) {
     return true;
   }
   const set_path order{std::move(*compiled), context_.settings.accounts->of(path)};
-  if (programmed_.insert_or_assign(path.id, programmed_path{order}).second)
+  if (const auto [its, is_new] = programmed_.try_emplace(path.id, order, path.service); is_new) {
     crossings_.put(path.id, path.instances);
+    ++services_[path.service];
+  } else {
+    its->second = {order, its->second.service};
+  }
   crossed_.put(order.path, path.instances);
   look_for_idle_paths();
   commands_.submit(order);
@@ -352,7 +400,7 @@ path_programmer::room path_programmer::give_tag(model::path_id id, const std::st
   context_.note_error("instance " + instance + " has no free VLAN ID for path " + model::keys::path(id) + ": " +
                       std::to_string(arms.tags.size()) + " paths cross it");
   if (const auto keeper = context_.directory.find(edge_names::path_keeper(context_.settings.node)))
-    context_.self.send(keeper, tags_exhausted{id, instance});
+    context_.self.send(keeper, tags_exhausted{id, instance, context_.settings.tags->of(instance)});
   return room::none;
 }
 
@@ -383,6 +431,10 @@ std::set<model::path_id> path_programmer::programmed() const {
   for (const auto& [id, path] : programmed_)
     out.insert(id);
   return out;
+}
+
+std::set<std::string> path_programmer::services() const {
+  return services_ | std::views::keys | std::ranges::to<std::set>();
 }
 
 std::vector<event> path_programmer::waiting_flows() const {

@@ -1,6 +1,7 @@
 #pragma once
 // Keeps the switch's paths equal to the watched ones. A path is programmed when a flow first needs it, follows its
-// instances from then on, and is removed when it is lost or, while there are many, idle.
+// instances from then on, and is removed when it is lost, or idle while there are many or the edge pulls them on
+// demand.
 //
 // Flows and held packets wait here while their path is read from the store, or for an instance or a VLAN.
 // Threading: used only from within the switch agent.
@@ -28,6 +29,8 @@ inline constexpr std::size_t max_waiting_per_path = 4096;
 inline constexpr std::chrono::seconds lost_path_patience{2};
 /// How often it looks for paths that no flow uses any more, while there are many.
 inline constexpr std::chrono::seconds idle_path_look{5};
+/// An edge that pulls paths on demand drops one that was idle at so many looks in a row.
+inline constexpr unsigned looks_of_idle_path = 12;
 
 class path_programmer {
 public:
@@ -60,11 +63,15 @@ public:
   void disconnect(dataplane::port_id in_arm);
   /// Call it on idle_paths_due.
   void forget_idle_paths();
+  /// Drops what was read ahead of the subscriptions in vain. Call it about once a second.
+  void tick();
 
   /// Whether the catalogue has a class that rewrites.
   [[nodiscard]] bool knows_rewriting() const noexcept { return !rewriting_.empty(); }
   /// The paths that the switch has.
   [[nodiscard]] std::set<model::path_id> programmed() const;
+  /// Their services.
+  [[nodiscard]] std::set<std::string> services() const;
   [[nodiscard]] const crossed_places& crossed() const noexcept { return crossed_; }
   /// This edge's own flows that the switch will have when their paths are resolved, as flow_listed.
   [[nodiscard]] std::vector<dataplane::event> waiting_flows() const;
@@ -85,8 +92,10 @@ private:
   /// What the switch has, so that nothing is sent twice.
   struct programmed_path {
     dataplane::set_path order;
+    std::string service;
     /// Since the last look for idle ones.
     bool is_used = true;
+    unsigned idle_looks = 0;
   };
   enum class room : std::uint8_t { now, soon, none };
 
@@ -95,10 +104,15 @@ private:
   void advance(model::path_id id);
   void fetch_path(model::path_id id);
   void fetch_instances(model::path_id id, const std::vector<std::string>& names);
+  /// Whether something still waits for the answer.
+  [[nodiscard]] bool end_fetch(model::path_id id);
   void give_up(model::path_id id, dataplane::drop_reason reason);
   void tell_not_begun(const dataplane::install_flow& order);
   [[nodiscard]] bool program(const model::service_path& path);
   void unprogram(model::path_id id, const dataplane::counters& counted, bool unless_used = false);
+  void forget(model::path_id id);
+  /// Ends its subscription, unless the switch has it or something waits for it.
+  void let_go(model::path_id id);
   [[nodiscard]] room give_tag(model::path_id id, const std::string& instance, const arm_ports& arms);
   void make_room(const std::string& instance, const arm_ports& arms);
   [[nodiscard]] bool is_idle(model::path_id id, const dataplane::counters& counted) const;
@@ -114,6 +128,10 @@ private:
   const listener never_begun_;
 
   std::unordered_map<model::path_id, programmed_path> programmed_;
+  /// Of those and of the awaited ones.
+  std::map<model::path_id, subscription_id> subscriptions_;
+  /// How many of those each service has.
+  std::map<std::string, std::size_t> services_;
   /// Of those, as their rows are now.
   path_crossings crossings_;
   crossed_places crossed_{context_};

@@ -1,8 +1,6 @@
 #include "actors/edge/agent/path_view.hpp"
 
-#include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
-#include "base/log.hpp"
 
 #include <algorithm>
 
@@ -12,47 +10,53 @@ using store::watch_event;
 
 namespace {
 
-/// Applies one watch event to a map of decoded values. True when the map changed.
+/// Applies one event to a map of decoded values. True when the map changed.
 template <class Value, class Key>
-bool follow(std::map<Key, Value>& copy, const Key& key, const watch_event& event) {
-  if (event.what == watch_event::kind::erase)
-    return copy.erase(key) > 0;
-  if (event.what != watch_event::kind::put)
-    return false;
-  auto value = model::decode<Value>(event.entry.value);
-  if (!value) {
-    spdlog::error("table {}: ignoring the malformed value of key '{}'", store::name(event.entry.table),
-                  event.entry.key);
-    return false;
-  }
+bool follow(std::map<Key, Value>& copy, const Key& key, const state_event& event) {
+  const auto* value = event.now<Value>();
+  if (value == nullptr)
+    return event.is_change() && copy.erase(key) > 0;
   const auto known = copy.find(key);
   if (known != copy.end() && known->second == *value)
     return false;
-  copy.insert_or_assign(key, std::move(*value));
+  copy.insert_or_assign(key, *value);
   return true;
+}
+
+template <class Value, class Key>
+std::vector<Key> erase_overdue(std::map<Key, unsigned>& unconfirmed, std::map<Key, Value>& copy) {
+  constexpr unsigned most_calls = 5;
+  std::vector<Key> out;
+  for (auto& [key, calls] : unconfirmed)
+    if (++calls > most_calls)
+      out.push_back(key);
+  for (const auto& key : out) {
+    unconfirmed.erase(key);
+    copy.erase(key);
+  }
+  return out;
 }
 
 } // namespace
 
-bool path_view::follow_paths(const watch_event& event) {
+bool path_view::follow_paths(const state_event& event) {
   is_live_ |= event.what == watch_event::kind::live;
   const auto id = model::keys::parse_path(event.entry.key);
+  if (id)
+    unconfirmed_paths_.erase(*id);
   return id && follow(paths_, *id, event);
 }
 
-bool path_view::follow_instances(const watch_event& event) {
-  const auto rloc = [&] {
-    const auto* known = instance(event.entry.key);
-    return known == nullptr ? std::nullopt : std::optional{known->rloc};
-  };
-  const auto former_rloc = rloc();
-  const bool has_changed = follow(instances_, event.entry.key, event);
-  have_rlocs_changed_ |= rloc() != former_rloc; // not for each phase: that is a look at all instances
-  return has_changed;
+bool path_view::follow_instances(const state_event& event) {
+  unconfirmed_instances_.erase(event.entry.key);
+  return follow(instances_, event.entry.key, event);
 }
 
 bool path_view::add(const model::service_path& path) {
-  return paths_.try_emplace(path.id, path).second;
+  const bool is_new = paths_.try_emplace(path.id, path).second;
+  if (is_new)
+    unconfirmed_paths_.emplace(path.id, 0);
+  return is_new;
 }
 
 bool path_view::replace(const model::service_path& path) {
@@ -62,7 +66,8 @@ bool path_view::replace(const model::service_path& path) {
 
 bool path_view::add(const model::vnf_instance& instance) {
   const bool is_new = instances_.try_emplace(instance.name, instance).second;
-  have_rlocs_changed_ |= is_new; // the watch will bring nothing new
+  if (is_new)
+    unconfirmed_instances_.emplace(instance.name, 0);
   return is_new;
 }
 
@@ -94,11 +99,8 @@ std::string path_view::where_of(const model::service_path& path) const {
   return out;
 }
 
-std::set<ip_address> path_view::rlocs() const {
-  std::set<ip_address> out;
-  for (const auto& [name, instance] : instances_)
-    out.insert(instance.rloc);
-  return out;
+std::pair<std::vector<model::path_id>, std::vector<std::string>> path_view::take_unconfirmed() {
+  return {erase_overdue(unconfirmed_paths_, paths_), erase_overdue(unconfirmed_instances_, instances_)};
 }
 
 } // namespace glocal::actors

@@ -1,25 +1,26 @@
 #pragma once
-// The agent's copy of the tables `paths` and `instances`. Watches keep it current; rows that were read ahead of them
-// can be added.
+// The agent's copy of the paths and instances that the edge holds. Subscriptions keep it current; rows that were read
+// ahead of them can be added.
 //
-// A malformed row is logged and leaves the copy as it was. Threading: none.
+// Threading: none.
 
 #include "actors/model/model.hpp"
-#include "store/api/types.hpp"
+#include "actors/state/state_row.hpp"
 
 #include <map>
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace glocal::actors {
 
 class path_view {
 public:
-  /// Applies an event of the watch of table `paths`. True when a path changed.
-  bool follow_paths(const store::watch_event& event);
+  /// Applies an event of table `paths`. True when a path changed.
+  bool follow_paths(const state_event& event);
   /// The same for table `instances`.
-  bool follow_instances(const store::watch_event& event);
+  bool follow_instances(const state_event& event);
   /// True when it was not known. A known one is kept: the watch may have brought a newer row.
   bool add(const model::service_path& path);
   bool add(const model::vnf_instance& instance);
@@ -37,15 +38,17 @@ public:
   /// "fw-1 at dc1, opt-1 at dc2"
   [[nodiscard]] std::string where_of(const model::service_path& path) const;
 
-  /// Whether rlocs() may have changed since the last call.
-  [[nodiscard]] bool take_rloc_change() noexcept { return std::exchange(have_rlocs_changed_, false); }
-  /// Of all instances. Cost: a look at each.
-  [[nodiscard]] std::set<ip_address> rlocs() const;
+  /// Erases the rows that were added several calls ago, and that no subscription has brought since. Where they are
+  /// pulled, nobody tells of the end of a row that had gone before the resolver was asked. @return which.
+  [[nodiscard]] std::pair<std::vector<model::path_id>, std::vector<std::string>> take_unconfirmed();
 
 private:
+  /// Rows that were added and that no subscription has brought, with the calls of take_unconfirmed() since.
+  std::map<model::path_id, unsigned> unconfirmed_paths_;
+  std::map<std::string, unsigned> unconfirmed_instances_;
   std::map<model::path_id, model::service_path> paths_;
   std::map<std::string, model::vnf_instance> instances_;
-  bool is_live_ = false, have_rlocs_changed_ = false;
+  bool is_live_ = false;
 };
 
 } // namespace glocal::actors

@@ -1,8 +1,5 @@
 #include "actors/edge/agent/route_programmer.hpp"
 
-#include "actors/model/codec.hpp"
-#include "base/log.hpp"
-
 #include <algorithm>
 
 namespace glocal::actors {
@@ -13,19 +10,74 @@ route_programmer::route_programmer(const agent_context& context, command_queue& 
     : context_{context}, commands_{commands}, corrector_{corrector},
       eids_{context.settings.node, context.settings.attachments, context.settings.places} {}
 
+void route_programmer::start() {
+  const auto counted = [this](auto follow) {
+    return [this, follow, is_live = false](const state_event& event) mutable {
+      if (event.is_change())
+        (this->*follow)(event);
+      else if (event.what == store::watch_event::kind::live && !std::exchange(is_live, true))
+        --unanswered_;
+      context_.refresh_soon();
+    };
+  };
+  context_.state.subscribe(topic::edges(), counted(&route_programmer::follow_edge));
+  context_.state.subscribe(topic::held(store::table::mappings), counted(&route_programmer::follow_mapping));
+  context_.state.hold(topic::mappings_of(context_.settings.node), counted(&route_programmer::follow_mapping));
+  hosts_.start();
+}
+
 void route_programmer::refresh() {
   if (commands_.is_full()) // whole tables would pile up; this is called again as room is made
     return;
   // A part of the mappings is worse than old ones: what is for the others would take shorter prefixes.
-  if (!mappings_live_ && context_.southbound.has_mappings())
+  const bool keeps_mappings = !is_live() && context_.southbound.has_mappings();
+  if (keeps_mappings && !routes_)
     return;
-  if (auto changed = eids_.changed_rlocs())
+  if (auto changed = eids_.changed_rlocs()) // at once: only probes to a known edge have the secret
     commands_.submit(set_known_rlocs{std::move(changed)});
-  if (auto changed = eids_.changed_routes()) {
-    routes_ = changed;
-    commands_.submit(set_mappings{std::move(changed)});
-    release_found();
-  }
+  if (keeps_mappings && context_.state.mode().is_whole)
+    return;
+  const bool has_new_coverage = hosts_.take_change();
+  auto changed = eids_.changed_routes();
+  if (!changed && !has_new_coverage)
+    return;
+  if (changed)
+    routes_ = std::move(changed);
+  commands_.submit(set_mappings{routes_, hosts_.coverage()});
+  release_found();
+  for (auto& each : std::exchange(lookups_, {}))
+    if (has_ends(each))
+      each.done(true);
+    else
+      lookups_.push_back(std::move(each));
+}
+
+void route_programmer::look_up(model::tenant_id tenant, const five_tuple& ends, std::function<void(bool)> done) {
+  lookup wanted{tenant, ends, context_.now() + context_.settings.decision_deadline / 2, std::move(done)};
+  // They may have come while the packet was on its way here. But the switch may still have those of a former agent.
+  if (routes_ && has_ends(wanted))
+    wanted.done(true);
+  else
+    lookups_.push_back(std::move(wanted));
+}
+
+bool route_programmer::has_ends(const lookup& wanted) {
+  bool has_both = true;
+  for (const auto& end : {wanted.ends.source, wanted.ends.destination})
+    if (!hosts_.covers(wanted.tenant, end)) {
+      hosts_.look_up(wanted.tenant, end);
+      has_both = false;
+    }
+  return has_both;
+}
+
+void route_programmer::tick() {
+  hosts_.tick();
+  for (auto& each : std::exchange(lookups_, {}))
+    if (each.due <= context_.now())
+      each.done(false);
+    else
+      lookups_.push_back(std::move(each));
 }
 
 void route_programmer::follow_offers() {
@@ -44,27 +96,26 @@ std::string route_programmer::egress_of(const packet_in& packet) const {
   return route != nullptr ? eids_.edge_of(*route) : std::string{};
 }
 
-void route_programmer::trust_edges(std::set<ip_address> rlocs) {
-  rlocs.insert(context_.settings.trusted_rlocs.begin(), context_.settings.trusted_rlocs.end());
-  eids_.trust(std::move(rlocs));
+void route_programmer::follow_edge(const state_event& event) {
+  if (const auto* edge = event.about<known_edge>())
+    eids_.trust(edge->name, event.now<known_edge>() != nullptr ? edge->rlocs : std::vector<ip_address>{});
 }
 
-void route_programmer::follow_mapping(const store::watch_event& event) {
-  using kind = store::watch_event::kind;
-  if (event.what == kind::live) {
-    mappings_live_ = true;
-  } else if (event.what == kind::erase) {
+void route_programmer::follow_mapping(const state_event& event) {
+  const bool is_put = event.what == store::watch_event::kind::put;
+  if (const auto* fact = event.about<tenant_fact>()) {
+    if (fact->what == tenant_fact::kind::site)
+      eids_.trust_site(fact->tenant, fact->prefix.address, is_put);
+    hosts_.follow(*fact, is_put);
+  } else if (const auto* mapping = event.now<model::eid_mapping>()) {
+    eids_.put(event.entry.key, *mapping, event.entry.version);
+    corrector_.check(event.entry, *mapping);
+    if (is_host_mapping(*mapping))
+      hosts_.follow(*mapping);
+  } else {
     eids_.erase(event.entry.key);
     corrector_.follow_erased_mapping(event.entry.key);
-  } else if (event.what != kind::put) {
-    return;
-  } else if (const auto mapping = model::decode<model::eid_mapping>(event.entry.value);
-             !mapping || !eids_.put(event.entry.key, *mapping, event.entry.version)) {
-    spdlog::error("table mappings: ignoring key '{}': its value is malformed, or is for another EID", event.entry.key);
-  } else {
-    corrector_.check(event.entry, *mapping);
   }
-  context_.refresh_soon();
 }
 
 void route_programmer::welcome(const host_appeared& host) {
@@ -107,7 +158,8 @@ void route_programmer::find(const packet_in& packet) {
 void route_programmer::release_found() {
   std::erase_if(wanted_eids_, [this](const auto& wanted) {
     const auto* route = routes_ ? routes_->lookup(wanted.first.first, wanted.first.second) : nullptr;
-    if (route == nullptr || route->is_unknown())
+    // Its answer may be the first mapping of its zone, and has to be pulled then.
+    if ((route == nullptr || route->is_unknown()) && hosts_.covers(wanted.first.first, wanted.first.second))
       return false;
     for (const auto hold : wanted.second)
       commands_.submit(refuse{hold, refuse::verdict::again});

@@ -27,7 +27,6 @@ void rule_programmer::bind(const std::vector<service_binding>& services, const s
     by_cookie_[each.cookie] = by_name_[each.service.name] = &each;
   auto rules = compile_rules(bindings_, rewriting);
   auto of_sets = compile_set_rules(bindings_);
-  context_.settings.sets->use(uses_of_sets(bindings_));
   if (rules_ && *rules_ == rules && *set_rules_ == of_sets)
     return;
   set_rules_ = std::make_shared<const set_rules_by_tenant>(std::move(of_sets));
@@ -115,13 +114,6 @@ bool rule_programmer::takes_inbound(const dataplane::packet_in& packet) const {
   const auto* binding = binding_of(packet.rule_cookie);
   return packet.reason == dataplane::packet_in_reason::reply_rule && packet.in_port != dataplane::no_port &&
          binding != nullptr && binding->service.inbound == model::inbound::chain;
-}
-
-caf::actor rule_programmer::module_of(std::uint64_t cookie) const {
-  const auto* binding = binding_of(cookie);
-  return binding == nullptr
-             ? caf::actor{}
-             : context_.directory.find(edge_names::service_module(context_.settings.node, binding->service.name));
 }
 
 } // namespace glocal::actors

@@ -38,8 +38,6 @@ public:
   /// Null when there is none. Valid until the next bind().
   [[nodiscard]] const service_binding* binding_of(std::uint64_t cookie) const;
   [[nodiscard]] const service_binding* binding_named(std::string_view service) const;
-  /// The module of the service with this cookie; null when the service has gone or its module is being restarted.
-  [[nodiscard]] caf::actor module_of(std::uint64_t cookie) const;
   /// The cookie of the service that is to decide a new flow. While the switch still has former rules, a flow of a
   /// service that has changed is classified again here: it must not get the new chain by an old match.
   [[nodiscard]] std::uint64_t decider_of(const dataplane::packet_in& packet) const;

@@ -44,14 +44,15 @@ secret_keeper::secret_keeper(caf::actor_config& config, std::string node, std::f
 caf::behavior secret_keeper::make_behavior() {
   on_disk_ = read_kept_secret(file_);
   switch_has_secret_ = on_disk_.has_value();
-  (void)store_.watch(store::table::placement, std::string{secret_row::key},
-                     [this](const store::watch_event& event) { follow(event); });
+  state_.subscribe(topic::key(store::table::placement, std::string{secret_row::key}),
+                   [this](const store::watch_event& event) { follow(event); });
   return caf::message_handler{[this](runtime::tick_atom) {
                                 is_retry_due_ = false;
                                 catch_up();
                               },
                               [this](caf::ok_atom, std::uint64_t step) { confirm(step); }}
-      .or_else(store_.handler());
+      .or_else(store_.handler())
+      .or_else(state_.handler());
 }
 
 void secret_keeper::follow(const store::watch_event& event) {

@@ -6,7 +6,9 @@
 // Threading: it syncs a file, so on a node it has a thread of its own. State: rebuilt after a restart.
 
 #include "actors/model/secret_row.hpp"
+#include "actors/state/state_client.hpp"
 #include "actors/store/client/actor_store.hpp"
+#include "actors/store/shared/names.hpp"
 #include "dataplane/overlay/secrets.hpp"
 #include "runtime/actor/directory.hpp"
 #include "runtime/actor/observed.hpp"
@@ -42,6 +44,7 @@ private:
   const std::filesystem::path file_;
   const std::shared_ptr<runtime::directory> directory_;
   actor_store store_;
+  state_client state_{*this, directory_->find(store_cache_name)};
   std::optional<model::secret_row> in_store_, on_disk_;
   bool has_row_ = false, switch_has_secret_ = false, is_retry_due_ = false, is_disk_failing_ = false;
 };

@@ -13,8 +13,6 @@ namespace glocal::actors {
 
 using namespace dataplane;
 
-using store::watch_event;
-
 namespace {
 
 /// Events taken from the switch at once: what a few full bursts of new flows raise.
@@ -25,6 +23,10 @@ constexpr std::size_t trace_batches = 16;
 /// Of several lcores the counters are added up when somebody asks: so often for the edge's actors that hold them. Not
 /// with each check, as that reads 500 KB of each lcore.
 constexpr std::chrono::milliseconds counting_period{100};
+
+double microseconds_of(std::chrono::duration<double, std::micro> span) {
+  return span.count();
+}
 
 } // namespace
 
@@ -43,12 +45,12 @@ caf::behavior switch_agent::make_behavior() {
         caf::anon_send(agent, sets_changed_atom::value);
   });
   ports_.start();
-  routes_.trust_edges({});
   listen_to(*settings_.offers, *this, edge_names::switch_agent(settings_.node));
+  routes_.start();
   routes_.follow_offers();
-  routes_.refresh();
   commands_.submit(list_paths{}); // of a former agent: they would follow their instances no more
-  watch_global_state();
+  subscribe();
+  set_down_handler([this](const caf::down_msg& down) { modules_.follow_end(down.source); });
   for (const auto& name : {edge_names::controller(settings_.node), edge_names::vnf_host(settings_.node),
                            edge_names::link_prober(settings_.node)})
     if (const auto actor = directory_->find(name))
@@ -74,6 +76,15 @@ caf::behavior switch_agent::make_behavior() {
       [this](ports_due) {
         ports_.keep_open(vlans_.arms());
         corrector_.flush();
+        routes_.tick();
+        paths_.tick();
+      },
+      [this](modules_due_atom) { modules_.look(); },
+      [this](const module_ready& news) { modules_.follow(news, caf::actor_cast<caf::actor>(current_sender())); },
+      [this](const module_idle& news) { modules_.follow(news); },
+      [this](flows_of_service& news) {
+        if (const auto* service = rules_.binding_named(news.service))
+          hand_over(service->cookie, std::move(news.flows));
       },
       [this](const program_flows& answers) {
         for (const auto& path : answers.paths)
@@ -111,19 +122,24 @@ caf::behavior switch_agent::make_behavior() {
         (void)southbound_.statistics();
       },
       [this](which_flows) {
-        wants_flows_ = true;
+        const bool has_them = modules_.take_fresh_start(caf::actor_cast<caf::actor_addr>(current_sender()));
+        wants_flows_ |= !has_them || !has_listed_flows_;
         ask_for_flows();
       },
       [this](which_edges) { return paths_.crossed().edges(); },
       [this](const is_instance_crossed& question) { return paths_.crossed().of(question.instance); },
       [this](which_paths) { return paths_in_use{paths_.programmed()}; },
+      [this](which_services) { return services_in_use{paths_.services()}; },
   }
       .or_else(store_.handler())
+      .or_else(state_.handler())
       .or_else(eraser_.handler());
 }
 
 void switch_agent::on_exit() {
   simulator_.stop();
+  modules_.stop();
+  routes_.stop();
   rules_.stop();
 }
 
@@ -160,17 +176,8 @@ void switch_agent::handle(std::span<const event> events) {
   std::vector<packet_in> to_look_up;
   flows_translated translated;
   const auto hand_over = [&](auto& batches) {
-    for (auto& [cookie, batch] : batches) {
-      if (const auto module = rules_.module_of(cookie)) {
-        send(module, std::move(batch));
-        continue;
-      }
-      // The service has gone or its module is being restarted: the switch's hold_timeout answers for it.
-      unclaimed_ += batch.items.size();
-      if constexpr (std::is_same_v<decltype(batch), flows_ended>)
-        for (const auto& flow : batch.items)
-          eraser_.add({flow.tenant, flow.forward}, 0);
-    }
+    for (auto& [cookie, batch] : batches)
+      this->hand_over(cookie, std::move(batch));
     batches.clear();
   };
   for (const auto& event : events) {
@@ -238,6 +245,7 @@ void switch_agent::handle(std::span<const event> events) {
                                   packet.hold});
       break;
     case packet_in_reason::eid_miss: routes_.find(packet); break;
+    case packet_in_reason::mapping_miss: look_up_mappings(packet); break;
     }
   }
   // In the order of a flow's life: the next packet of one that has ended is often among the same events.
@@ -256,6 +264,64 @@ void switch_agent::handle(std::span<const event> events) {
     tell_of_translations(std::move(translated));
 }
 
+/// @param unclaimed gets the batch when its service has gone, or the module has not come in time for its packets.
+template <class Batch, class Unclaimed>
+void switch_agent::hand_over(std::uint64_t cookie, Batch batch, Unclaimed unclaimed) {
+  const auto* service = rules_.binding_of(cookie);
+  if (const auto module = service != nullptr ? modules_.ready_for(*service) : caf::actor{})
+    return send(module, std::move(batch));
+  auto errand = [this, batch = std::move(batch), unclaimed, since = clock().now()](const caf::actor& module) mutable {
+    if (!module) {
+      unclaimed_ += batch.items.size();
+      return unclaimed(batch);
+    }
+    if constexpr (std::is_same_v<Batch, packet_in_batch>)
+      for (const auto& packet : batch.items)
+        if (packet.trace != 0)
+          traces_.note(packet.trace, "module_started", {{"waited_us", microseconds_of(clock().now() - since)}});
+    send(module, std::move(batch));
+  };
+  if (service != nullptr)
+    modules_.await(*service, std::is_same_v<Batch, packet_in_batch>, std::move(errand));
+  else
+    errand({});
+}
+
+/// Only those pass that would also do so with a module: no chain is passed because the module's rows were not cached.
+void switch_agent::hand_over(std::uint64_t cookie, packet_in_batch batch) {
+  hand_over(cookie, std::move(batch), [this, cookie](const packet_in_batch& late) {
+    const auto* binding = rules_.binding_of(cookie);
+    if (binding == nullptr) // the switch's hold_timeout answers for them
+      return;
+    const bool passes = binding->service.on_store_loss == model::fallback::pass &&
+                        binding->service.affinity == model::affinity::strict && !state_.mode().is_current;
+    for (const auto& packet : late.items)
+      commands_.submit(
+          refuse{packet.hold, passes ? refuse::verdict::pass : refuse::verdict::drop, drop_reason::store_unavailable});
+  });
+}
+
+void switch_agent::hand_over(std::uint64_t cookie, flows_ended batch) {
+  hand_over(cookie, std::move(batch), [this](const flows_ended& ended) {
+    for (const auto& flow : ended.items)
+      eraser_.add({flow.tenant, flow.forward}, 0);
+    eraser_.flush();
+  });
+}
+
+void switch_agent::hand_over(std::uint64_t cookie, flows_listed batch) {
+  hand_over(cookie, std::move(batch), [](const flows_listed&) {});
+}
+
+void switch_agent::look_up_mappings(const packet_in& packet) {
+  routes_.look_up(packet.tenant, packet.tuple, [this, packet, since = clock().now()](bool has_them) {
+    if (has_them && traces_.take_trace(packet.hold) != 0)
+      traces_.note(packet.trace, "mappings_looked_up", {{"waited_us", microseconds_of(clock().now() - since)}});
+    commands_.submit(
+        refuse{packet.hold, has_them ? refuse::verdict::again : refuse::verdict::drop, drop_reason::store_unavailable});
+  });
+}
+
 void switch_agent::tell_of_translations(flows_translated news) {
   if (const auto keeper = directory_->find(edge_names::translation_keeper(settings_.node)))
     send(keeper, std::move(news));
@@ -265,6 +331,7 @@ void switch_agent::tell_of_translations(flows_translated news) {
 void switch_agent::ask_for_flows() {
   if (!view_.is_live() || rules_.services() == 0 || !std::exchange(wants_flows_, false))
     return;
+  has_listed_flows_ = true;
   commands_.submit(list_flows{});
   handle(paths_.waiting_flows());
 }
@@ -274,28 +341,30 @@ const service_binding* switch_agent::binding_on(model::path_id path) const {
   return known == nullptr ? nullptr : rules_.binding_named(known->service);
 }
 
-void switch_agent::watch_global_state() {
-  (void)store_.watch(store::table::paths, "", [this](const watch_event& event) {
+void switch_agent::subscribe() {
+  state_.on_mode([this] { routes_.follow_mode(); });
+  state_.subscribe(topic::held(store::table::instances), [this](const state_event& event) {
+    if (const auto* instance = event.now<model::vnf_instance>())
+      corrector_.check(event.entry, *instance);
+    if (view_.follow_instances(event))
+      paths_.follow_instance(event.entry.key);
+  });
+  state_.subscribe(topic::held(store::table::paths), [this](const state_event& event) {
     const auto id = model::keys::parse_path(event.entry.key);
     if (view_.follow_paths(event) && id)
       paths_.follow_path(*id);
     wants_flows_ |= id && unclaimed_paths_.erase(*id) > 0;
     ask_for_flows();
   });
-  (void)store_.watch(store::table::instances, "", [this](const watch_event& event) {
-    const bool has_changed = view_.follow_instances(event);
-    if (const auto* known = view_.instance(event.entry.key))
-      corrector_.check(event.entry, *known);
-    if (has_changed)
-      paths_.follow_instance(event.entry.key);
-  });
-  (void)store_.watch(store::table::mappings, "", [this](const watch_event& event) { routes_.follow_mapping(event); });
+  state_.hold(topic::instances_at(settings_.node));
 }
 
 void switch_agent::bind(const bind_services& bindings) {
   rules_.bind(bindings.services, bindings.rewriting);
   traces_.name_services(bindings.services);
   paths_.follow_rewriting(bindings.rewriting);
+  modules_.follow_services(bindings.are_modules_on_demand);
+  wants_flows_ |= bindings.are_modules_on_demand && !has_listed_flows_;
   ask_for_flows();
   if (const auto ends = std::exchange(early_ends_, {}))
     handle(*ends);
@@ -329,8 +398,6 @@ void switch_agent::refresh_soon() {
 
 void switch_agent::refresh() {
   is_refresh_due_ = false;
-  if (view_.take_rloc_change())
-    routes_.trust_edges(view_.rlocs());
   routes_.refresh();
   routes_.limit_visitors();
   corrector_.flush();
@@ -356,6 +423,10 @@ runtime::state_entries switch_agent::state_summary() const {
           {"commands_waiting", commands_.waiting()},
           {"services", rules_.services()},
           {"mappings", routes_.eids().size()},
+          {"mapping_hits", southbound_.statistics().mapping_hits.value()},
+          {"mapping_misses", southbound_.statistics().mapping_misses.value()},
+          {"mappings_pulled", routes_.hosts().size()},
+          {"mappings_evicted", routes_.hosts().evictions()},
           {"instances_here", vlans_.arms().size()}};
 }
 

@@ -58,6 +58,7 @@ const char* name_of(packet_in_reason reason) noexcept {
   case packet_in_reason::path_miss: return "path not known here";
   case packet_in_reason::vnf_miss: return "out of a function, of a flow not known here";
   case packet_in_reason::eid_miss: return "to an EID that another mapping system knows";
+  case packet_in_reason::mapping_miss: return "the mapping of an address is not cached";
   }
   return "unknown";
 }

@@ -15,7 +15,7 @@ void all_hands::follow(const model::class_digest& first) {
   const std::size_t count = first.hands > most ? 1 : std::max(1u, first.hands);
   auto& its = classes_[first.vnf_class];
   for (; its.watches.size() >= count; its.watches.pop_back())
-    store_.unwatch(its.watches.back());
+    state_.unsubscribe(its.watches.back());
   its.hands.resize(count);
   its.hands.front() = first;
   while (its.watches.size() + 1 < count)
@@ -26,11 +26,11 @@ void all_hands::follow(const model::class_digest& first) {
     tell_(first.vnf_class, its.told = {});
 }
 
-store::watch_id all_hands::watch(const std::string& vnf_class, std::uint32_t hand) {
-  const auto key = model::keys::digest(vnf_class, hand);
-  return store_.watch(store::table::digests, key, [this, vnf_class, hand, key](const store::watch_event& event) {
+subscription_id all_hands::watch(const std::string& vnf_class, std::uint32_t hand) {
+  const auto key = topic::key(store::table::digests, model::keys::digest(vnf_class, hand));
+  return state_.subscribe(key, [this, vnf_class, hand](const state_event& event) {
     auto& its = classes_.at(vnf_class);
-    if (event.entry.key != key || hand >= its.hands.size() || event.what != store::watch_event::kind::put)
+    if (hand >= its.hands.size() || event.what != store::watch_event::kind::put)
       return;
     if (auto digest = reader_.read(vnf_class, event)) {
       its.hands[hand] = std::move(*digest);

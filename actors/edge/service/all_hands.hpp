@@ -10,7 +10,7 @@
 
 #include "actors/edge/service/chain_chooser.hpp"
 #include "actors/edge/shared/digest_reader.hpp"
-#include "actors/store/client/actor_store.hpp"
+#include "actors/state/state_client.hpp"
 
 #include <functional>
 #include <map>
@@ -24,8 +24,8 @@ public:
   /// Is told the members of a class whenever they are others; none once it is not dealt any more.
   using listener = std::function<void(const std::string& vnf_class, const chain_chooser::members&)>;
 
-  all_hands(actor_store& store, digest_reader& reader, listener tell)
-      : store_{store}, reader_{reader}, tell_{std::move(tell)} {}
+  all_hands(state_client& state, digest_reader& reader, listener tell)
+      : state_{state}, reader_{reader}, tell_{std::move(tell)} {}
   all_hands(const all_hands&) = delete;
   all_hands& operator=(const all_hands&) = delete;
   ~all_hands() = default;
@@ -37,14 +37,14 @@ private:
   struct dealt_class {
     /// In order; `watches` are of those behind the first.
     std::vector<model::class_digest> hands;
-    std::vector<store::watch_id> watches;
+    std::vector<subscription_id> watches;
     chain_chooser::members told;
   };
 
-  [[nodiscard]] store::watch_id watch(const std::string& vnf_class, std::uint32_t hand);
+  [[nodiscard]] subscription_id watch(const std::string& vnf_class, std::uint32_t hand);
   void tell_if_whole(const std::string& vnf_class, dealt_class& its);
 
-  actor_store& store_;
+  state_client& state_;
   digest_reader& reader_;
   const listener tell_;
   std::map<std::string, dealt_class> classes_;

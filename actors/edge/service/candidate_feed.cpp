@@ -1,11 +1,11 @@
 #include "actors/edge/service/candidate_feed.hpp"
 
 #include "actors/edge/shared/watched_link.hpp"
-#include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
 #include "actors/policy/deal.hpp"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 namespace glocal::actors {
@@ -14,28 +14,45 @@ using store::watch_event;
 
 candidate_feed::candidate_feed(const service_context& context, chain_chooser& chooser, listener tell)
     : context_{context}, chooser_{chooser}, tell_{std::move(tell)},
-      near_{context.store, reader_, context.settings.edge, [this](const auto& candidates) { offer(candidates); }},
-      all_hands_{context.store, reader_,
+      near_{context.state, reader_, context.settings.edge, [this](const auto& candidates) { offer(candidates); }},
+      all_hands_{context.state, reader_,
                  [this](const auto& vnf_class, const auto& all) { chooser_.update(vnf_class, all); }} {}
 
 void candidate_feed::start() {
   follow_classes();
   for (const auto& vnf_class : context_.settings.service.chain)
-    (void)context_.store.watch(store::table::digests, model::keys::digest(vnf_class),
-                               [this, vnf_class, was_live = false](const watch_event& event) mutable {
-                                 follow_digest(vnf_class, event);
-                                 if (event.what != watch_event::kind::live || std::exchange(was_live, true))
-                                   return;
-                                 if (++live_; is_live())
-                                   tell_.became_live();
-                               });
-  if (policy::weighs_links(context_.settings.service.policy.kind))
-    for (const auto& prefix :
-         {model::keys::link(context_.settings.edge, ""), std::string{model::keys::all_shared_links}})
-      (void)context_.store.watch(store::table::links, prefix, [this](const watch_event& event) { follow_link(event); });
+    context_.state.subscribe(topic::key(store::table::digests, model::keys::digest(vnf_class)),
+                             [this, vnf_class, was_live = false](const state_event& event) mutable {
+                               follow_digest(vnf_class, event);
+                               if (event.what != watch_event::kind::live || std::exchange(was_live, true))
+                                 return;
+                               if (++live_; is_live())
+                                 tell_.became_live();
+                             });
+  if (!policy::weighs_links(context_.settings.service.policy.kind))
+    return;
+  context_.state.subscribe(topic::prefix(store::table::links, model::keys::link(context_.settings.edge, "")),
+                           [this](const state_event& event) { follow_link(event); });
+  edges_watch_ = context_.state.subscribe(topic::edges(),
+                                          [this, edges = std::set<std::string>{}](const state_event& event) mutable {
+                                            constexpr std::size_t few_edges = 32;
+                                            if (const auto* edge = event.now<known_edge>())
+                                              edges.insert(edge->name);
+                                            if (event.what != watch_event::kind::live)
+                                              return;
+                                            context_.state.unsubscribe(edges_watch_);
+                                            if (edges.size() <= few_edges)
+                                              follow_all_links();
+                                          });
 }
 
-void candidate_feed::follow_digest(const std::string& vnf_class, const watch_event& event) {
+void candidate_feed::follow_all_links() {
+  if (!std::exchange(follows_all_links_, true) && policy::weighs_links(context_.settings.service.policy.kind))
+    context_.state.subscribe(topic::prefix(store::table::links, std::string{model::keys::all_shared_links}),
+                             [this](const state_event& event) { follow_link(event); });
+}
+
+void candidate_feed::follow_digest(const std::string& vnf_class, const state_event& event) {
   if (event.what == watch_event::kind::suspect || event.what == watch_event::kind::live) {
     auto& known = digests_[vnf_class];
     known.is_suspect = event.what == watch_event::kind::suspect;
@@ -43,9 +60,6 @@ void candidate_feed::follow_digest(const std::string& vnf_class, const watch_eve
       known.live_since = context_.now();
     return;
   }
-  // A prefix watch on "fw" also sees "fw-2".
-  if (event.entry.key != model::keys::digest(vnf_class))
-    return;
   const auto digest = reader_.read(vnf_class, event);
   if (!digest)
     return;
@@ -64,24 +78,24 @@ void candidate_feed::follow_hand(const std::string& vnf_class, std::uint32_t han
   if (hand == known.hand)
     return;
   if (known.hand != 0)
-    context_.store.unwatch(known.hand_watch);
+    context_.state.unsubscribe(known.hand_watch);
   known.hand = hand;
   known.has_hand = false;
   if (hand == 0)
     return;
   known.hand_watch =
-      context_.store.watch(store::table::digests, model::keys::digest(vnf_class, hand),
-                           [this, vnf_class, key = model::keys::digest(vnf_class, hand)](const watch_event& event) {
-                             if (event.what == watch_event::kind::suspect || event.what == watch_event::kind::live)
-                               digests_[vnf_class].is_suspect = event.what == watch_event::kind::suspect;
-                             if (event.what != watch_event::kind::put || event.entry.key != key)
-                               return;
-                             const auto digest = reader_.read(vnf_class, event);
-                             if (!digest)
-                               return;
-                             digests_[vnf_class].has_hand = true;
-                             take(*digest, event.entry.version);
-                           });
+      context_.state.subscribe(topic::key(store::table::digests, model::keys::digest(vnf_class, hand)),
+                               [this, vnf_class](const state_event& event) {
+                                 if (event.what == watch_event::kind::suspect || event.what == watch_event::kind::live)
+                                   digests_[vnf_class].is_suspect = event.what == watch_event::kind::suspect;
+                                 if (event.what != watch_event::kind::put)
+                                   return;
+                                 const auto digest = reader_.read(vnf_class, event);
+                                 if (!digest)
+                                   return;
+                                 digests_[vnf_class].has_hand = true;
+                                 take(*digest, event.entry.version);
+                               });
 }
 
 void candidate_feed::take(const model::class_digest& digest, store::revision version) {
@@ -108,12 +122,12 @@ void candidate_feed::follow_classes() {
   }
 }
 
-void candidate_feed::follow_link(const watch_event& event) {
+void candidate_feed::follow_link(const state_event& event) {
   if (event.entry.key.starts_with(model::keys::shared_link(context_.settings.edge, "")))
     return; // a copy, which goes with this edge's last instance
   if (event.what == watch_event::kind::put) {
-    const auto link = model::decode<model::link_state>(event.entry.value);
-    if (!link)
+    const auto* link = event.now<model::link_state>();
+    if (link == nullptr)
       return context_.note_error("table links: ignoring the malformed value of key " + event.entry.key);
     chooser_.update(*link);
     if (link->from == context_.settings.edge)

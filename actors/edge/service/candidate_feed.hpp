@@ -1,5 +1,5 @@
 #pragma once
-// Keeps a service's chain_chooser up to date. It watches the digests of the chain's classes and, if the policy
+// Keeps a service's chain_chooser up to date. It subscribes to the digests of the chain's classes and, if the policy
 // weighs them, the links between edges.
 //
 // Of a large class the chooser gets this edge's subset of the instances (a "hand", actors/policy/deal.hpp). The
@@ -32,8 +32,11 @@ public:
   candidate_feed(const candidate_feed&) = delete;
   candidate_feed& operator=(const candidate_feed&) = delete;
 
-  /// Opens the watches. Call it once.
+  /// Subscribes. Call it once.
   void start();
+  /// Subscribes to the links between edges with instances, if the policy weighs links. Among few edges that is done
+  /// at the start. Among many, each change would go to all edges, so it waits until the service has a flow here.
+  void follow_all_links();
   /// Takes what the controller has said of the chain's classes.
   void follow_classes();
   [[nodiscard]] bool is_live() const noexcept { return live_ == context_.settings.service.chain.size(); }
@@ -60,15 +63,15 @@ private:
     /// Of a class that is dealt into hands, this edge's, and whether it has been seen.
     std::uint32_t hand = 0;
     bool has_hand = false;
-    store::watch_id hand_watch = 0;
+    subscription_id hand_watch = 0;
   };
 
-  void follow_digest(const std::string& vnf_class, const store::watch_event& event);
+  void follow_digest(const std::string& vnf_class, const state_event& event);
   /// Watches the hand of a class that is this edge's.
   void follow_hand(const std::string& vnf_class, std::uint32_t hands);
   void take(const model::class_digest& digest, store::revision version);
   void offer(const model::class_digest& candidates);
-  void follow_link(const store::watch_event& event);
+  void follow_link(const state_event& event);
 
   const service_context& context_;
   chain_chooser& chooser_;
@@ -80,6 +83,9 @@ private:
   std::map<std::string, known_digest> digests_;
   /// Watches of digests that have been live.
   std::size_t live_ = 0;
+  /// Only until the edges are counted.
+  subscription_id edges_watch_ = 0;
+  bool follows_all_links_ = false;
 };
 
 } // namespace glocal::actors

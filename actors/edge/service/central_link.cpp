@@ -16,13 +16,13 @@ void central_link::start() {
       go_on();
   };
   const std::string key{model::keys::active_mano};
-  (void)context_.store.watch(store::table::catalogue, key, [this, key, stop_waiting](const store::watch_event& event) {
+  context_.state.subscribe(topic::key(store::table::catalogue, key), [this, stop_waiting](const state_event& event) {
     if (event.what == kind::live)
       stop_waiting();
-    else if (event.entry.key == key && (event.what == kind::put || event.what == kind::erase))
+    else if (event.is_change())
       mano_ = event.what == kind::put ? event.entry.value : std::string{};
   });
-  // A read has a deadline, which a watch has not.
+  // A read has a deadline, which a subscription has not.
   context_.store.get(store::table::catalogue, key, [this, stop_waiting](const auto& got) {
     if (!is_known_ && got && got->found)
       mano_ = got->found->value;

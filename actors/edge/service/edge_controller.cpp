@@ -1,6 +1,7 @@
 #include "actors/edge/service/edge_controller.hpp"
 
 #include "actors/edge/service/service_module.hpp"
+#include "actors/edge/shared/set_rules.hpp"
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
 #include "base/hash.hpp"
@@ -50,8 +51,9 @@ edge_controller::edge_controller(caf::actor_config& config, edge_controller_sett
 
 caf::behavior edge_controller::make_behavior() {
   grant_lease();
-  catalogue_.start();
-  watch_paths();
+  state_.follow_catalogue([this](const catalogue_view&) { follow_catalogue(); });
+  state_.subscribe(topic::held(store::table::paths), [this](const state_event& event) { follow_path(event); });
+  state_.on_mode([this] { mark_stale(); });
   fill_reserve();
   return caf::message_handler{
       [this](runtime::sweep_atom) { fill_reserve(); },
@@ -62,13 +64,15 @@ caf::behavior edge_controller::make_behavior() {
       },
       [this](caf::timeout_atom) { look_for_acceptance(); },
       [this](const agent_started&) { bind(); },
+      [this](const module_needed& news) { follow_need(news); },
+      [this](const edges_unreachable& news) { unreachable_ = news; },
       [this](const visitor_news& host) { welcome(host); },
       [this](const mapping_erased& row) {
         if (mappings_.contains(row.key) && unpublished_.insert(row.key).second)
           publish_mappings();
       },
   }
-      .or_else(catalogue_.handler())
+      .or_else(state_.handler())
       .or_else(store_.handler());
 }
 
@@ -207,7 +211,7 @@ void edge_controller::tell_lease_regained() {
 // ----------------------------------------------------------------------------------------------------
 
 void edge_controller::follow_catalogue() {
-  memory_.follow(catalogue_.now());
+  memory_.follow(state_.catalogue());
   mark_stale();
   if (!std::exchange(is_looking_for_acceptance_, true))
     look_for_acceptance();
@@ -231,43 +235,55 @@ void edge_controller::look_for_acceptance() {
              });
 }
 
-void edge_controller::watch_paths() {
-  (void)store_.watch(store::table::paths, "", [this](const watch_event& event) {
-    const auto id = model::keys::parse_path(event.entry.key);
-    if (!id || (event.what != watch_event::kind::put && event.what != watch_event::kind::erase))
-      return;
-    const auto path =
-        event.what == watch_event::kind::put ? model::decode<model::service_path>(event.entry.value) : std::nullopt;
-    const bool is_first = path && !paths_.contains(path->service);
-    const auto former = service_of_.extract(*id);
-    if (former)
-      paths_.at(former.mapped()).erase(*id);
-    if (path) {
-      paths_[path->service].emplace(*id, path->tenant);
-      service_of_.emplace(*id, path->service);
-    }
-    const bool was_last = former && paths_.at(former.mapped()).empty();
-    if (was_last)
-      paths_.erase(former.mapped());
-    if ((is_first || was_last) && catalogue_.is_known())
-      mark_stale();
-  });
+void edge_controller::follow_path(const state_event& event) {
+  if (event.what == watch_event::kind::live && !std::exchange(are_paths_live_, true))
+    mark_stale();
+  const auto id = model::keys::parse_path(event.entry.key);
+  if (!id)
+    return;
+  const auto* path = event.now<model::service_path>();
+  const bool is_first = path != nullptr && !paths_.contains(path->service);
+  const auto former = service_of_.extract(*id);
+  if (former)
+    paths_.at(former.mapped()).erase(*id);
+  if (path != nullptr) {
+    paths_[path->service].emplace(*id, path->tenant);
+    service_of_.emplace(*id, path->service);
+  }
+  const bool was_last = former && paths_.at(former.mapped()).empty();
+  if (was_last)
+    paths_.erase(former.mapped());
+  // It matters only for services that have been removed.
+  const auto& present = state_.catalogue().services;
+  if ((is_first && !present.contains(path->service)) || (was_last && !present.contains(former.mapped())))
+    mark_stale();
+}
+
+void edge_controller::follow_need(const module_needed& news) {
+  const auto service = bound_.find(news.service);
+  if (service == bound_.end() || news.is_needed == classes_of_.contains(news.service))
+    return;
+  if (news.is_needed)
+    return start_module(news.service, service->second);
+  stop_module(news.service);
+  if (!are_modules_on_demand_) // not any more
+    mark_stale();
 }
 
 /// Behind what is in the mailbox already: many changes make one look at all services.
 void edge_controller::mark_stale() {
-  if (!std::exchange(is_stale_, true))
+  if (state_.knows_catalogue() && !std::exchange(is_stale_, true))
     send(this, caf::update_atom::value);
 }
 
 bool edge_controller::is_presumed(const model::service& of_file) const {
-  const auto& stored = catalogue_.now().stored;
+  const auto& stored = state_.catalogue().stored;
   return !stored.head.is_seeded && stored.history(model::keys::service(of_file.name)) == nullptr;
 }
 
 std::map<std::string, model::service> edge_controller::wanted_services() const {
   auto wanted = memory_.lost();
-  wanted.insert(catalogue_.now().services.begin(), catalogue_.now().services.end());
+  wanted.insert(state_.catalogue().services.begin(), state_.catalogue().services.end());
   for (const auto& service : settings_.presumed_services)
     if (is_presumed(service))
       wanted.emplace(service.name, service);
@@ -280,38 +296,49 @@ std::map<std::string, model::service> edge_controller::wanted_services() const {
 }
 
 void edge_controller::reconcile() {
-  const auto& classes = catalogue_.now().classes;
-  const auto wanted = wanted_services();
-  std::set<std::string> gone;
-  for (const auto& [name, binding] : bound_)
-    gone.insert(name);
+  const auto& classes = state_.catalogue().classes;
+  auto wanted = wanted_services();
+  // Of all tenants: flow records at a function's edge name their subscribers.
+  std::vector<service_binding> with_sets;
+  for (const auto& [name, service] : wanted)
+    if (!service.sets.empty() || !service.branches.empty())
+      with_sets.push_back({.service = service});
+  settings_.sets->use(uses_of_sets(with_sets));
+  std::erase_if(wanted, [this](const auto& each) { return !settings_.tenants.contains(each.second.tenant); });
+
   if (const auto modules = edge_names::service_module(settings_.node, ""); !is_reconciled_) // a former controller's
     for (const auto& [name, actor] : directory_->entries())
       if (name.starts_with(modules))
-        gone.insert(name.substr(modules.size()));
+        unstarted_.insert(name.substr(modules.size()));
+  std::set<std::string> gone = unstarted_;
+  for (const auto& [name, binding] : bound_)
+    gone.insert(name);
   std::erase_if(gone, [&](const auto& name) { return wanted.contains(name); });
   for (const auto& name : gone) {
-    stop_module(name);
+    if (classes_of_.contains(name) || unstarted_.contains(name))
+      stop_module(name);
     bound_.erase(name);
-    classes_of_.erase(name);
-    unstarted_.erase(name);
   }
   bool changed = !std::exchange(is_reconciled_, true) || !gone.empty();
+  const bool are_on_demand = !state_.mode().is_whole || wanted.size() > settings_.most_modules_ahead;
+  changed |= std::exchange(are_modules_on_demand_, are_on_demand) != are_on_demand;
+
   for (const auto& [name, service] : wanted) {
     const bool stateful = std::any_of(service.chain.begin(), service.chain.end(), [&](const auto& vnf_class) {
       const auto known = classes.find(vnf_class);
       return known == classes.end() || known->second.stateful;
     });
-    const auto known = bound_.find(name);
-    if (unstarted_.erase(name) == 0 && known != bound_.end() && known->second.service == service) {
-      changed |= std::exchange(known->second.stateful, stateful) != stateful;
+    auto& binding = bound_[name];
+    const bool is_new = binding.service != service, is_running = classes_of_.contains(name);
+    if (is_new)
+      binding = {cookie_of(service), service};
+    changed |= std::exchange(binding.stateful, stateful) != stateful || is_new;
+    // Before the paths are there, the cache may yet turn out too small. A removed service has flows, if any, already.
+    const bool runs_ahead = (!are_on_demand && are_paths_live_) || service.matches.empty();
+    if (unstarted_.erase(name) > 0 || (is_running ? is_new : runs_ahead))
+      start_module(name, binding);
+    else if (is_running)
       classes_of_.at(name)->set(traits_of_chain(service, classes));
-      continue;
-    }
-    const service_binding binding{cookie_of(service), service, stateful};
-    bound_.insert_or_assign(name, binding);
-    start_module(name, binding);
-    changed = true;
   }
   std::set<std::string> rewriting;
   for (const auto& [name, vnf_class] : classes)
@@ -323,10 +350,15 @@ void edge_controller::reconcile() {
 }
 
 void edge_controller::start_module(const std::string& name, const service_binding& binding) {
-  service_module_settings settings{settings_};
+  service_module_settings settings;
+  settings.traces = settings_.traces;
+  settings.sets = settings_.sets;
+  settings.left_rows = settings_.left_rows;
+  settings.reserve = settings_.reserve;
+  settings.is_on_demand = are_modules_on_demand_;
   settings.service = binding.service;
   settings.classes = classes_of_[name] =
-      std::make_shared<chain_classes>(traits_of_chain(binding.service, catalogue_.now().classes));
+      std::make_shared<chain_classes>(traits_of_chain(binding.service, state_.catalogue().classes));
   settings.edge = settings_.node;
   settings.cookie = binding.cookie;
   settings.lease = settings_.flows_outlive.count() > 0 ? flow_lease_.id : settings_.lease;
@@ -343,15 +375,21 @@ void edge_controller::start_module(const std::string& name, const service_bindin
     return parent.spawn<service_module>(settings, client, directory);
   };
   request(supervisor_, runtime::default_timeout, runtime::start_child_atom_v, std::move(spec))
-      .then([](const caf::actor&) {},
-            [this, name](const caf::error& error) {
-              note_error("cannot start the module of service " + name + ": " + runtime::describe(error));
-              unstarted_.insert(name);
-              delayed_send(this, grant_pause, caf::update_atom::value);
-            });
+      .then(
+          [this](const caf::actor& module) {
+            if (!unreachable_.edges.empty())
+              send(module, unreachable_);
+          },
+          [this, name](const caf::error& error) {
+            note_error("cannot start the module of service " + name + ": " + runtime::describe(error));
+            unstarted_.insert(name);
+            delayed_send(this, grant_pause, caf::update_atom::value);
+          });
 }
 
 void edge_controller::stop_module(const std::string& name) {
+  classes_of_.erase(name);
+  unstarted_.erase(name);
   settings_.left_rows->close(name);
   request(supervisor_, runtime::default_timeout, runtime::stop_child_atom_v,
           edge_names::service_module(settings_.node, name))
@@ -361,7 +399,7 @@ void edge_controller::stop_module(const std::string& name) {
 void edge_controller::bind() {
   if (!is_reconciled_) // "no services" would let everything pass
     return;
-  bind_services message{{}, rewriting_};
+  bind_services message{{}, rewriting_, are_modules_on_demand_};
   for (const auto& [name, binding] : bound_)
     message.services.push_back(binding);
   if (const auto agent = directory_->find(edge_names::switch_agent(settings_.node)))
@@ -373,16 +411,23 @@ runtime::state_entries edge_controller::state_summary() const {
   for (const auto& [name, service] : memory_.lost())
     lost.push_back(name);
   for (const auto& [name, binding] : bound_)
-    services.push_back(name);
+    if (!binding.service.matches.empty())
+      services.push_back(name);
+  for (const auto& [name, service] : state_.catalogue().services) // nothing is to be done for these
+    if (!settings_.tenants.contains(service.tenant))
+      services.push_back(name);
   const auto presumed = static_cast<std::size_t>(
       std::ranges::count_if(settings_.presumed_services, [this](const auto& each) { return is_presumed(each); }));
   const bool has_leases =
       lease_held_ && eid_lease_.renewed && (flow_lease_.renewed || settings_.flows_outlive.count() == 0);
-  return {{"ready", has_leases && unpublished_.empty() && publishing_ == 0 && is_reconciled_},
+  return {{"ready",
+           has_leases && unpublished_.empty() && publishing_ == 0 && is_reconciled_ && are_paths_live_ && !is_stale_},
           {"lease_held", lease_held_},
           {"leases_lost", leases_lost_},
-          {"catalogue", catalogue_.now().stored.head.id.generation},
+          {"catalogue", state_.catalogue().stored.head.id.generation},
           {"services", services},
+          {"modules", classes_of_.size()},
+          {"modules_on_demand", are_modules_on_demand_},
           {"lost_services", lost},
           {"services_presumed", presumed},
           {"mappings", mappings_.size()}};

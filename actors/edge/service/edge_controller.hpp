@@ -1,5 +1,5 @@
 #pragma once
-// Keeps one edge a citizen of the cluster: its lease, its EID mappings, and one service module per catalogued service.
+// Keeps one edge a citizen of the cluster: its lease, its EID mappings, and the modules of its tenants' services.
 //
 // Everything the edge publishes hangs on one lease that is renewed as one (docs/design.md, "Leases"). When the lease
 // was lost all of it is published again. Service modules and rules go from one whole catalogue to the next; the MANO
@@ -7,16 +7,20 @@
 // store has a path of it: its flows go on, and their rows need somebody. The catalogue of a new store is empty until a
 // MANO has begun it with the cluster file's services. Until then the edge presumes those of its own file: "no services"
 // would let their flows pass without their chains. For the same reason it keeps those that the store has lost.
+//
+// In a small cluster each service has a module from the start, so that it decides without the store what it may. In a
+// large one the switch agent says which modules are needed.
 
-#include "actors/catalogue/catalogue_follower.hpp"
 #include "actors/catalogue/service_memory.hpp"
 #include "actors/edge/service/chain_classes.hpp"
 #include "actors/edge/service/former_leases.hpp"
-#include "actors/edge/shared/edge_shared_state.hpp"
+#include "actors/edge/shared/edge_sets.hpp"
 #include "actors/edge/shared/left_rows.hpp"
 #include "actors/edge/shared/messages.hpp"
+#include "actors/state/state_client.hpp"
 #include "actors/store/client/actor_store.hpp"
 #include "actors/store/client/paced_calls.hpp"
+#include "actors/store/shared/names.hpp"
 #include "runtime/actor/directory.hpp"
 #include "runtime/actor/observed.hpp"
 #include "runtime/transport/transport.hpp"
@@ -44,9 +48,7 @@ inline constexpr std::chrono::milliseconds eid_ttl = std::chrono::hours{1};
   return store::node_lease(node, store::lease_use::flows, lease);
 }
 
-struct edge_controller_settings : edge_shared_state {
-  explicit edge_controller_settings(const edge_shared_state& shared) : edge_shared_state{shared} {}
-
+struct edge_controller_settings {
   std::string node;
   store::lease_id lease = 0;
   std::chrono::milliseconds lease_ttl{10'000};
@@ -68,6 +70,18 @@ struct edge_controller_settings : edge_shared_state {
   std::filesystem::path services_file;
   /// As of service_module_settings.
   runtime::transport transport;
+
+  /// Those of its attachments. It has nothing of other tenants' services.
+  std::set<model::tenant_id> tenants{0};
+  /// So many services have a module whether or not they have flows, while the edge holds all paths.
+  std::size_t most_modules_ahead = 256;
+
+  // The node's, which outlive the actor, and which its modules get. None is null.
+  std::shared_ptr<trace_book> traces = std::make_shared<trace_book>();
+  std::shared_ptr<edge_sets> sets = std::make_shared<edge_sets>();
+  std::shared_ptr<actors::left_rows> left_rows = std::make_shared<actors::left_rows>();
+  /// Filled by the controller, between its other work.
+  std::shared_ptr<flow_reserve> reserve = std::make_shared<flow_reserve>(0);
 };
 
 class edge_controller : public runtime::observed_actor {
@@ -99,7 +113,8 @@ private:
 
   void follow_catalogue();
   void look_for_acceptance();
-  void watch_paths();
+  void follow_path(const state_event& event);
+  void follow_need(const module_needed& news);
   [[nodiscard]] bool is_presumed(const model::service& of_file) const;
   [[nodiscard]] std::map<std::string, model::service> wanted_services() const;
   void mark_stale();
@@ -112,6 +127,7 @@ private:
   const caf::actor supervisor_, store_client_;
   const std::shared_ptr<runtime::directory> directory_;
   actor_store store_;
+  state_client state_{*this, directory_->find(store_cache_name)};
   /// Rows of mappings: a lane for each attachment's visitors, and one for what is attached.
   paced_calls paced_{store_, [this] { return clock().now(); }};
 
@@ -130,11 +146,6 @@ private:
   std::set<std::string> welcoming_;
   /// Times the lease ran out.
   std::uint64_t leases_lost_ = 0;
-  catalogue_follower catalogue_{*this,
-                                store_,
-                                {},
-                                {[this](const catalogue_view&) { follow_catalogue(); },
-                                 [this](std::string what) { note_error(std::move(what)); }}};
   service_memory memory_{settings_.services_file};
   bool is_looking_for_acceptance_ = false, has_raised_alarm_ = false;
   /// Classes that rewrite, as the agent is told.
@@ -142,13 +153,15 @@ private:
   /// By service, of those that have any: its paths and their tenants.
   std::map<std::string, std::map<model::path_id, model::tenant_id>> paths_;
   std::map<model::path_id, std::string> service_of_;
-  /// Services with a module, by name.
+  /// Services of this edge, by name.
   std::map<std::string, service_binding> bound_;
-  /// Those whose module did not start. They keep their rules, or their traffic would pass.
+  /// Those whose module has to be started. They keep their rules meanwhile, or their traffic would pass.
   std::set<std::string> unstarted_;
-  /// What their modules are told of their classes.
+  /// Of those with a module: what it is told of its classes.
   std::map<std::string, std::shared_ptr<chain_classes>> classes_of_;
-  bool is_stale_ = false;
+  bool is_stale_ = false, are_paths_live_ = false, are_modules_on_demand_ = false;
+  /// For modules that start.
+  edges_unreachable unreachable_;
 };
 
 } // namespace glocal::actors

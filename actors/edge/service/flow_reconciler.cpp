@@ -46,12 +46,8 @@ flow_reconciler::flow_reconciler(const service_context& context, chain_chooser& 
 
 caf::message_handler flow_reconciler::handler() {
   return caf::message_handler{
-      [this](const flows_ended& ended) { forget(ended); },
-      [this](const flows_listed& listed) { take_over(listed); },
-      // The former one may not have told of all.
-      [this](const agent_started&) { ask_for_flows(); },
-      [this](left_rows_due) { erase_left_rows(); },
-      [this](const lease_regained&) { publish_again(); },
+      [this](const flows_ended& ended) { forget(ended); }, [this](const flows_listed& listed) { take_over(listed); },
+      [this](left_rows_due) { erase_left_rows(); },        [this](const lease_regained&) { publish_again(); },
       [this](runtime::tick_atom) { publish_waiting(); },
   }
       .or_else(eraser_.handler());
@@ -151,12 +147,15 @@ const remembered_flow* flow_reconciler::keeps_its_path(const proposed_flow& flow
 }
 
 /// A flow is its path's service's, also when another has taken its traffic since: that module hears of its end. True
-/// when it is not this one. One that is not there yet will ask the switch.
+/// when it is not this one.
 bool flow_reconciler::passes_on(const model::flow_record& record, dataplane::roamed host) {
   if (record.service == context_.settings.service.name)
     return false;
+  flows_listed flow{{{record.tenant, record.forward, record.path, host}}};
   if (const auto module = context_.directory.find(edge_names::service_module(context_.settings.edge, record.service)))
-    context_.self.send(module, flows_listed{{{record.tenant, record.forward, record.path, host}}});
+    context_.self.send(module, std::move(flow));
+  else
+    switch_.tell(flows_of_service{record.service, std::move(flow)});
   return true;
 }
 
@@ -206,7 +205,7 @@ void flow_reconciler::publish_again() {
 void flow_reconciler::ask_for_flows() {
   listed_lately_ = least_list;
   if (paths_.is_live())
-    switch_.ask_for_flows();
+    switch_.tell(which_flows{});
 }
 
 /// Else their rows would end with a lease that nobody renews, while they go on; or stay when they have ended.

@@ -49,10 +49,12 @@ public:
   flow_reconciler(const flow_reconciler&) = delete;
   flow_reconciler& operator=(const flow_reconciler&) = delete;
 
-  /// Handles the ends of flows, the switch's lists of flows, a regained lease, a new switch agent, and its own timers.
+  /// Handles the ends of flows, the switch's lists of flows, a regained lease, and its own timers.
   [[nodiscard]] caf::message_handler handler();
   /// Takes over what an earlier module has left. Call it once, when the service's paths are known.
   void start();
+  /// Has the switch agent list the service's flows, once its paths are known.
+  void ask_for_flows();
   /// Hands all flows that may have rows to the service's next module. Call it when the actor exits.
   void hand_over();
 
@@ -94,7 +96,6 @@ private:
   [[nodiscard]] flow_eraser::keeper keeper_of_flows();
   void forget(const flows_ended& ended);
   void publish_again();
-  void ask_for_flows();
   void take_over(const flows_listed& listed);
   void ask_whose(std::vector<connection_key> flows);
   void erase_left_rows();

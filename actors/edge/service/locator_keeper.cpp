@@ -29,15 +29,15 @@ std::set<std::string> causes_in(const attachment_condition& condition) {
 } // namespace
 
 locator_keeper::locator_keeper(caf::actor_config& config, locator_keeper_settings settings,
-                               const dataplane::counters& counters, caf::actor store_client)
+                               const dataplane::counters& counters, caf::actor store_client, caf::actor cache)
     : observed_actor{config, "locator keeper", locator_keeper_name(settings.node)}, settings_{std::move(settings)},
-      counters_{counters}, store_{*this, std::move(store_client)} {}
+      counters_{counters}, store_{*this, std::move(store_client)}, state_{*this, std::move(cache)} {}
 
 caf::behavior locator_keeper::make_behavior() {
   listen_to(*settings_.offers, *this, locator_keeper_name(settings_.node));
-  (void)store_.watch(store::table::mappings, "", [this](const store::watch_event& event) { follow_row(event); });
-  (void)store_.watch(store::table::placement, model::keys::drain_order(settings_.node),
-                     [this](const store::watch_event& event) { follow_order(event); });
+  state_.subscribe(topic::mappings_of(settings_.node), [this](const store::watch_event& event) { follow_row(event); });
+  state_.subscribe(topic::key(store::table::placement, model::keys::drain_order(settings_.node)),
+                   [this](const store::watch_event& event) { follow_order(event); });
   return caf::message_handler{
       [this](offers_changed_atom) { follow_offers(); },
       [this](runtime::tick_atom) {
@@ -46,7 +46,8 @@ caf::behavior locator_keeper::make_behavior() {
         report_drain();
       },
   }
-      .or_else(store_.handler());
+      .or_else(store_.handler())
+      .or_else(state_.handler());
 }
 
 void locator_keeper::follow_row(const store::watch_event& event) {
@@ -66,10 +67,9 @@ void locator_keeper::follow_row(const store::watch_event& event) {
 
 void locator_keeper::follow_order(const store::watch_event& event) {
   using kind = store::watch_event::kind;
-  const bool is_ours = event.entry.key == model::keys::drain_order(settings_.node); // the watch is on a prefix
   if (event.what == kind::live)
     knows_order_ = true;
-  else if (is_ours && (event.what == kind::put || event.what == kind::erase))
+  else if (event.what == kind::put || event.what == kind::erase)
     order_ = event.what == kind::put ? event.entry.version : 0;
   if (!knows_order_)
     return;

@@ -4,9 +4,10 @@
 //
 // It writes nothing before the edge is ready and knows whether it is drained, so a restart neither attracts traffic
 // too early nor undoes a drain. The rows outlive the process: whether an edge is alive is for the others' probes.
-// State: rebuilt from watches after a restart.
+// State: rebuilt from subscriptions after a restart.
 
 #include "actors/edge/shared/own_locators.hpp"
+#include "actors/state/state_client.hpp"
 #include "actors/store/client/actor_store.hpp"
 #include "dataplane/southbound/counters.hpp"
 #include "runtime/actor/observed.hpp"
@@ -36,7 +37,7 @@ class locator_keeper : public runtime::observed_actor {
 public:
   /// @param counters outlives the actor.
   locator_keeper(caf::actor_config& config, locator_keeper_settings settings, const dataplane::counters& counters,
-                 caf::actor store_client);
+                 caf::actor store_client, caf::actor cache);
 
   caf::behavior make_behavior() override;
   [[nodiscard]] runtime::state_entries state_summary() const override;
@@ -54,6 +55,7 @@ private:
   const locator_keeper_settings settings_;
   const dataplane::counters& counters_;
   actor_store store_;
+  state_client state_;
   /// Encoded, by key; and the keys whose rows may be otherwise.
   std::map<std::string, std::string> wanted_;
   std::set<std::string> outdated_;

@@ -11,7 +11,7 @@ model::class_digest near_instances::with(const model::class_digest& hand) {
   if (hand.hands <= 1) {
     if (const auto small = classes_.extract(hand.vnf_class))
       for (const auto& [edge, its] : small.mapped().by_edge)
-        store_.unwatch(its.watch);
+        state_.unsubscribe(its.watch);
     return hand;
   }
   if (classes_.empty())
@@ -51,24 +51,20 @@ void near_instances::watch_edges(large_class& of) {
   std::erase_if(of.by_edge, [this](const auto& each) {
     const bool is_given_up = !edges_.contains(each.first);
     if (is_given_up)
-      store_.unwatch(each.second.watch);
+      state_.unsubscribe(each.second.watch);
     return is_given_up;
   });
   for (const auto& edge : edges_)
     if (const auto [its, is_new] = of.by_edge.try_emplace(edge); is_new)
-      its->second.watch = store_.watch(store::table::digests, model::keys::digest_at(of.hand.vnf_class, edge),
-                                       [this, vnf_class = of.hand.vnf_class, edge](const store::watch_event& event) {
-                                         follow(vnf_class, edge, event);
-                                       });
+      its->second.watch = state_.subscribe(
+          topic::key(store::table::digests, model::keys::digest_at(of.hand.vnf_class, edge)),
+          [this, vnf_class = of.hand.vnf_class, edge](const state_event& event) { follow(vnf_class, edge, event); });
 }
 
 /// Other loads alone wait for the next hand: own choices count until so many updates have come.
-void near_instances::follow(const std::string& vnf_class, const std::string& edge, const store::watch_event& event) {
-  using kind = store::watch_event::kind;
+void near_instances::follow(const std::string& vnf_class, const std::string& edge, const state_event& event) {
   const auto known = classes_.find(vnf_class);
-  if ((event.what != kind::put && event.what != kind::erase) ||
-      event.entry.key != model::keys::digest_at(vnf_class, edge) || known == classes_.end() ||
-      !known->second.by_edge.contains(edge))
+  if (!event.is_change() || known == classes_.end() || !known->second.by_edge.contains(edge))
     return;
   auto digest = reader_.read(vnf_class, event);
   if (!digest)

@@ -9,7 +9,7 @@
 
 #include "actors/edge/shared/digest_reader.hpp"
 #include "actors/model/model.hpp"
-#include "actors/store/client/actor_store.hpp"
+#include "actors/state/state_client.hpp"
 
 #include <functional>
 #include <map>
@@ -27,8 +27,8 @@ public:
   /// A class has other instances nearby than it had at its last hand.
   using news = std::function<void(const model::class_digest& candidates)>;
 
-  near_instances(actor_store& store, digest_reader& reader, std::string edge, news has_changed)
-      : store_{store}, reader_{reader}, edge_{std::move(edge)}, has_changed_{std::move(has_changed)} {}
+  near_instances(state_client& state, digest_reader& reader, std::string edge, news has_changed)
+      : state_{state}, reader_{reader}, edge_{std::move(edge)}, has_changed_{std::move(has_changed)} {}
 
   /// Those nearby, and of the hand as many as a digest has room for. A class that is not dealt is left as it is.
   [[nodiscard]] model::class_digest with(const model::class_digest& hand);
@@ -37,7 +37,7 @@ public:
 
 private:
   struct place {
-    store::watch_id watch = 0;
+    subscription_id watch = 0;
     std::vector<model::class_digest::candidate> candidates;
   };
   struct large_class {
@@ -48,10 +48,10 @@ private:
   /// Whether they are others now.
   bool choose_edges();
   void watch_edges(large_class& of);
-  void follow(const std::string& vnf_class, const std::string& edge, const store::watch_event& event);
+  void follow(const std::string& vnf_class, const std::string& edge, const state_event& event);
   [[nodiscard]] static model::class_digest merged(const large_class& of);
 
-  actor_store& store_;
+  state_client& state_;
   digest_reader& reader_;
   const std::string edge_;
   const news has_changed_;

@@ -1,6 +1,5 @@
 #include "actors/edge/service/path_registry.hpp"
 
-#include "actors/edge/shared/watched_value.hpp"
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
 #include "base/hash.hpp"
@@ -24,24 +23,18 @@ path_registry::path_registry(const service_context& context, const chain_chooser
     : context_{context}, chooser_{chooser}, candidates_{candidates}, tell_{std::move(tell)} {}
 
 void path_registry::start() {
-  // A path's row has its service's name as it is spelled.
-  (void)context_.store.watch_containing(
-      store::table::paths, context_.settings.service.name, [this](const watch_event& event) {
-        if (event.what == watch_event::kind::live && !std::exchange(paths_live_, true))
-          tell_.became_live();
-        if (event.what != watch_event::kind::put && event.what != watch_event::kind::erase)
-          return;
-        const auto id = model::keys::parse_path(event.entry.key);
-        if (!id)
-          return;
-        const auto path =
-            event.what == watch_event::kind::put ? model::decode<model::service_path>(event.entry.value) : std::nullopt;
-        if (path && is_mine(*path))
-          return learn_path(*id, path->instances);
-        stock_.remove(*id);
-        if (const auto chain = paths_.erase(*id); !chain.empty() && event.what == watch_event::kind::erase)
-          put_back(chain, *id);
-      });
+  context_.state.subscribe(topic::paths_of(context_.settings.service.name), [this](const state_event& event) {
+    if (event.what == watch_event::kind::live && !std::exchange(paths_live_, true))
+      tell_.became_live();
+    const auto id = model::keys::parse_path(event.entry.key);
+    if (!id)
+      return;
+    if (const auto* path = event.now<model::service_path>(); path != nullptr && is_mine(*path))
+      return learn_path(*id, path->instances);
+    stock_.remove(*id);
+    if (const auto chain = paths_.erase(*id); !chain.empty() && event.what == watch_event::kind::erase)
+      put_back(chain, *id);
+  });
 }
 
 void path_registry::follow_candidates(const model::class_digest& candidates) {
@@ -53,13 +46,12 @@ void path_registry::follow_candidates(const model::class_digest& candidates) {
 void path_registry::watch_instances() {
   for (const auto& vnf_class :
        unread_classes_.emplace(context_.settings.service.chain.begin(), context_.settings.service.chain.end()))
-    (void)context_.store.watch_containing(
-        store::table::instances, vnf_class, [this, vnf_class](const store::watch_event& event) {
-          if (event.what == store::watch_event::kind::live)
-            unread_classes_->erase(vnf_class);
-          if (event.what == store::watch_event::kind::put || event.what == store::watch_event::kind::erase)
-            stock_.update(event.entry.key, value_of<model::vnf_instance>(event));
-        });
+    context_.state.subscribe(topic::instances_of(vnf_class), [this, vnf_class](const state_event& event) {
+      if (event.what == watch_event::kind::live)
+        unread_classes_->erase(vnf_class);
+      if (event.is_change())
+        stock_.update(event.entry.key, event.copy<model::vnf_instance>());
+    });
 }
 
 void path_registry::follow_rewriting(const class_traits& vnf_class) {
@@ -70,9 +62,9 @@ void path_registry::follow_rewriting(const class_traits& vnf_class) {
     return;
   rewriting_.push_back(place);
   if (!std::exchange(counts_crossings_, true))
-    (void)context_.store.watch(store::table::paths, "", [this](const store::watch_event& event) {
+    context_.state.subscribe(topic::held(store::table::paths), [this](const state_event& event) {
       const auto id = model::keys::parse_path(event.entry.key);
-      if (const auto path = value_of<model::service_path>(event); path && id)
+      if (const auto* path = event.now<model::service_path>(); path != nullptr && id)
         crossings_.put(*id, path->instances);
       else if (event.what == store::watch_event::kind::erase && id)
         crossings_.erase(*id);
@@ -237,7 +229,20 @@ void path_registry::fit(shared_chain& chain, const dataplane::packet_in& packet,
                         bool is_real) {
   if (stock_.is_needed())
     fit_to_stock(chain, packet, why, is_real);
+  if (!rewriting_.empty() && !context_.state.mode().is_whole)
+    hold_crossings(chain);
   fit_to_tags(chain, packet, why);
+}
+
+/// Until they have come, the chain may get a path that finds no VLAN, and is given up.
+void path_registry::hold_crossings(const std::vector<std::string>& chain) {
+  constexpr std::size_t most_instances = 1024; // those that have ended must not pile up
+  if (held_crossings_.size() > most_instances)
+    for (const auto& [name, subscription] : std::exchange(held_crossings_, {}))
+      context_.state.unsubscribe(subscription);
+  for (const auto place : rewriting_)
+    if (model::is_instance(chain[place]) && !held_crossings_.contains(chain[place]))
+      held_crossings_.emplace(chain[place], context_.state.hold(topic::paths_across(chain[place])));
 }
 
 void path_registry::fit_to_stock(shared_chain& chain, const dataplane::packet_in& packet,

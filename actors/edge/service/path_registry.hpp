@@ -53,7 +53,7 @@ public:
   path_registry(const path_registry&) = delete;
   path_registry& operator=(const path_registry&) = delete;
 
-  /// Opens the watch of the service's paths. Call it once.
+  /// Subscribes to the service's paths. Call it once.
   void start();
   void follow_candidates(const model::class_digest& candidates);
   void follow_rewriting(const class_traits& vnf_class);
@@ -107,6 +107,7 @@ private:
                                                               const std::vector<std::string>& wanted,
                                                               const dataplane::packet_in& packet) const;
   void watch_instances();
+  void hold_crossings(const std::vector<std::string>& chain);
   void learn_path(model::path_id id, const std::vector<std::string>& chain);
   /// @param is_real else it is only foretold.
   void fit_to_stock(shared_chain& chain, const dataplane::packet_in& packet, chain_chooser::explanation& why,
@@ -128,6 +129,8 @@ private:
   std::vector<std::size_t> rewriting_;
   path_crossings crossings_;
   bool counts_crossings_ = false;
+  /// Where the edge pulls paths on demand: of the instances that rewrite, and that flows have been sent to.
+  std::map<std::string, subscription_id> held_crossings_;
   /// Chains that are getting one path more.
   std::set<std::vector<std::string>> growing_;
   /// Paths that ended with flows on them, to be put back when the store answers.

@@ -4,6 +4,7 @@
 #include "actors/model/keys.hpp"
 #include "actors/store/shared/names.hpp"
 #include "dataplane/wire/drop_reason.hpp"
+#include "runtime/actor/atoms.hpp"
 
 #include <algorithm>
 #include <span>
@@ -36,17 +37,22 @@ service_module::service_module(caf::actor_config& config, service_module_setting
     : runtime::observed_actor{config, "service module",
                               edge_names::service_module(settings.edge, settings.service.name)},
       settings_{std::move(settings)}, directory_{std::move(directory)},
-      store_{*this, std::move(store_client), {settings_.decision_deadline, directory_->find(store_cache_name)}},
+      store_{*this, std::move(store_client), {settings_.decision_deadline}},
       chooser_{settings_.service.policy, settings_.service.chain,    settings_.edge,
                settings_.seed,           settings_.service.branches, settings_.sets} {}
 
 candidate_feed::listener service_module::candidate_listener() {
   return {.candidates_changed = [this](const model::class_digest& digest) { paths_.follow_candidates(digest); },
-          .class_changed = [this](const class_traits& vnf_class) { paths_.follow_rewriting(vnf_class); }};
+          .class_changed = [this](const class_traits& vnf_class) { paths_.follow_rewriting(vnf_class); },
+          .became_live =
+              [this] {
+                tell_ready();
+                take_over_flows();
+              }};
 }
 
 path_registry::listener service_module::path_listener() {
-  return {.became_live = [this] { flows_.start(); },
+  return {.became_live = [this] { take_over_flows(); },
           .path_published = [this](std::vector<proposed_flow> flows) { path_published(std::move(flows)); },
           .path_failed = [this](const std::vector<proposed_flow>& flows) { path_failed(flows); },
           .retry_later = [this] { flows_.publish_later(); }};
@@ -54,11 +60,18 @@ path_registry::listener service_module::path_listener() {
 
 caf::behavior service_module::make_behavior() {
   candidates_.start();
+  tell_ready(); // one of a removed service waits for no digest
+  delayed_send(this, module_idle_time, runtime::sweep_atom_v);
   paths_.start();
   if (is_central())
     central_.start();
   return caf::message_handler{
       [this](const packet_in_batch& batch) { decide(batch); },
+      [this](runtime::sweep_atom) { look_for_idleness(); },
+      [this](const agent_started&) {
+        tell_ready();
+        flows_.ask_for_flows(); // the former one may not have told of all
+      },
       [this](classes_changed_atom) { candidates_.follow_classes(); },
       [this](const edges_unreachable& news) {
         chooser_.unreachable(news.edges);
@@ -68,7 +81,29 @@ caf::behavior service_module::make_behavior() {
       [this](const foretell_decision& question) { return foretell(question); },
   }
       .or_else(flows_.handler())
-      .or_else(store_.handler());
+      .or_else(store_.handler())
+      .or_else(state_.handler());
+}
+
+void service_module::tell_ready() {
+  if (candidates_.is_live())
+    switch_.tell(module_ready{settings_.service.name, settings_.cookie});
+}
+
+/// Behind tell_ready(), by which the agent knows who asks.
+void service_module::take_over_flows() {
+  if (candidates_.is_live() && paths_.is_live())
+    flows_.start();
+}
+
+/// Not while the store is away: it could not be started again.
+void service_module::look_for_idleness() {
+  delayed_send(this, module_idle_time, runtime::sweep_atom_v);
+  const auto rows = flows_.count();
+  const auto seen = tally_.packet_ins + rows.ended;
+  if (std::exchange(flows_seen_, seen) == seen && flows_.remembered().size() + rows.unpublished + rows.unerased == 0 &&
+      !settings_.service.matches.empty() && state_.mode().is_current)
+    switch_.tell(module_idle{settings_.service.name});
 }
 
 void service_module::on_exit() {
@@ -76,6 +111,7 @@ void service_module::on_exit() {
 }
 
 void service_module::decide(const packet_in_batch& batch) {
+  candidates_.follow_all_links();
   decisions made;
   auto& answers = made.answers;
   made.proposals.reserve(batch.items.size());

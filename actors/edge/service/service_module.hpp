@@ -16,7 +16,7 @@
 // The module takes these steps, and its parts own the state: candidate_feed (the instances to choose from),
 // path_registry (the path for a chain), flow_publisher (the write) and flow_reconciler (the flows afterwards).
 //
-// State: rebuilt from watches after a restart; what an earlier incarnation decided it takes over from the switch,
+// State: rebuilt from subscriptions after a restart; what an earlier incarnation decided it takes over from the switch,
 // and of the rest it erases the rows (left_rows.hpp).
 
 #include "actors/edge/service/candidate_feed.hpp"
@@ -30,6 +30,7 @@
 #include "actors/edge/service/switch_link.hpp"
 #include "actors/edge/shared/messages.hpp"
 #include "actors/store/client/actor_store.hpp"
+#include "actors/store/shared/names.hpp"
 #include "runtime/actor/directory.hpp"
 #include "runtime/actor/observed.hpp"
 
@@ -42,7 +43,6 @@ namespace glocal::actors {
 
 class service_module : public runtime::observed_actor {
 public:
-  /// @param store_client has no cache in front of it.
   service_module(caf::actor_config& config, service_module_settings settings, caf::actor store_client,
                  std::shared_ptr<runtime::directory> directory);
 
@@ -63,6 +63,9 @@ private:
 
   [[nodiscard]] candidate_feed::listener candidate_listener();
   [[nodiscard]] path_registry::listener path_listener();
+  void tell_ready();
+  void take_over_flows();
+  void look_for_idleness();
   void decide(const packet_in_batch& batch);
   /// Gives `chain` the instances of `per_subscriber` classes that the subscriber's running flows have.
   void keep_subscriber(const dataplane::packet_in& packet, shared_chain& chain, chain_chooser::explanation* why);
@@ -91,14 +94,15 @@ private:
   void foretell_store(const dataplane::packet_in& packet, foretold_decision decision, foretelling promise);
   void foretell_publication(foretold_decision& decision, const dataplane::packet_in& packet,
                             const std::optional<store::entry>& found) const;
-  [[nodiscard]] bool ready() const { return paths_.is_live() && candidates_.is_ready(); }
+  [[nodiscard]] bool ready() const { return settings_.is_on_demand || (paths_.is_live() && candidates_.is_ready()); }
 
   const service_module_settings settings_;
   const std::shared_ptr<runtime::directory> directory_;
   actor_store store_;
+  state_client state_{*this, directory_->find(store_cache_name)};
   /// Not `context_`, which is CAF's.
-  const service_context common_{*this, settings_, store_, *directory_,
-                                [this](std::string what) { note_error(std::move(what)); }};
+  const service_context common_{*this,  settings_,   store_,
+                                state_, *directory_, [this](std::string what) { note_error(std::move(what)); }};
   chain_chooser chooser_;
   candidate_feed candidates_{common_, chooser_, candidate_listener()};
   path_registry paths_{common_, chooser_, candidates_, path_listener()};
@@ -110,6 +114,8 @@ private:
   /// Of the flows that are decided or remembered just now, in their order.
   std::vector<std::uint64_t> hashes_;
   tally tally_;
+  /// As of the last look for idleness: flows that had begun or ended.
+  std::uint64_t flows_seen_ = 0;
   std::string script_error_;
 };
 

@@ -43,19 +43,17 @@ public:
     return order;
   }
 
-  /// Sends nothing when there are no commands.
-  void answer(program_flows answers) const {
-    if (answers.installs.empty() && answers.refusals.empty() && answers.disowned.empty())
-      return;
-    // Gone only between its end and its restart: the switch's hold_timeout answers then.
+  /// The agent is gone only between its end and its restart: the switch's hold_timeout answers for packets then.
+  template <class Message>
+  void tell(Message news) const {
     if (const auto agent = context_.directory.find(edge_names::switch_agent(context_.settings.edge)))
-      context_.self.send(agent, std::move(answers));
+      context_.self.send(agent, std::move(news));
   }
 
-  /// The agent answers with flows_listed.
-  void ask_for_flows() const {
-    if (const auto agent = context_.directory.find(edge_names::switch_agent(context_.settings.edge)))
-      context_.self.send(agent, which_flows{});
+  /// Sends nothing when there are no commands.
+  void answer(program_flows answers) const {
+    if (!answers.installs.empty() || !answers.refusals.empty() || !answers.disowned.empty())
+      tell(std::move(answers));
   }
 
 private:

@@ -1,17 +1,16 @@
 #include "actors/edge/shared/digest_reader.hpp"
 
-#include "actors/model/codec.hpp"
 #include "base/log.hpp"
 
 namespace glocal::actors {
 
-std::optional<model::class_digest> digest_reader::read(const std::string& vnf_class, const store::watch_event& event) {
+std::optional<model::class_digest> digest_reader::read(const std::string& vnf_class, const state_event& event) {
   if (event.what == store::watch_event::kind::erase)
     return model::class_digest{vnf_class, {}};
   if (event.what != store::watch_event::kind::put)
     return std::nullopt;
-  if (auto digest = model::decode<model::class_digest>(event.entry.value); digest && digest->vnf_class == vnf_class)
-    return digest;
+  if (const auto* digest = event.now<model::class_digest>(); digest != nullptr && digest->vnf_class == vnf_class)
+    return *digest;
   ++malformed_;
   auto what = "table digests: ignoring the malformed value of key '" + event.entry.key + "'; the last good one is kept";
   if (log_.allows(std::chrono::steady_clock::now()))

@@ -1,7 +1,7 @@
 #pragma once
 // The sets that one edge has read, as its switch, its services and its operators ask them.
 //
-// The switch agent says which sets its services use, and the followers of the store (node/sets/) put here what they
+// The edge controller says which sets the services use, and the followers of the store (node/sets/) put here what they
 // have read. A set that the store does not have is empty. One that it had when the edge started is *unread* until it is
 // here; one that comes later takes the place of the empty one when it is whole.
 //

@@ -105,11 +105,34 @@ struct program_flows {
   bool replaces_paths = false;
 };
 
-/// Edge controller → switch agent: the services of this edge, complete.
+/// Edge controller → switch agent: the services of this edge's tenants, complete.
 struct bind_services {
   std::vector<service_binding> services;
   /// Classes that rewrite.
   std::set<std::string> rewriting{};
+  /// Modules run only while they have flows.
+  bool are_modules_on_demand = false;
+};
+
+/// Switch agent → edge controller: something waits for the module of this service; or the module has been idle, and is
+/// sent nothing more.
+struct module_needed {
+  std::string service;
+  bool is_needed = true;
+};
+/// Service module → switch agent: it knows its candidates; or it has had no flow for module_idle_time.
+struct module_ready {
+  std::string service;
+  std::uint64_t cookie = 0;
+};
+struct module_idle {
+  std::string service;
+};
+inline constexpr std::chrono::seconds module_idle_time{60};
+/// Service module → switch agent: for the module of another service, which does not run.
+struct flows_of_service {
+  std::string service;
+  flows_listed flows;
 };
 
 /// VNF host → switch agent: opens the ports of an instance; answered (with nothing) when the switch has them, else with
@@ -139,9 +162,11 @@ struct instance_turned {
 struct tags_exhausted {
   model::path_id path = 0;
   std::string instance;
+  /// The paths that have them.
+  model::tags_by_path tags{};
 };
 
-/// Link prober → path keeper and service modules: the edges that do not answer now, complete.
+/// Link prober → path keeper, edge controller and service modules: the edges that do not answer now, complete.
 struct edges_unreachable {
   std::set<std::string> edges;
 };
@@ -169,6 +194,11 @@ struct left_rows_due {};
 struct which_paths {};
 struct paths_in_use {
   std::set<model::path_id> paths;
+};
+/// The same for their services.
+struct which_services {};
+struct services_in_use {
+  std::set<std::string> names;
 };
 
 /// Path keeper → itself, and → VNF host: the instances that have arms here; answered with instances_here.
@@ -268,6 +298,12 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::which_flows)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::flows_listed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::program_flows)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::bind_services)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::module_needed)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::module_ready)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::module_idle)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::flows_of_service)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::which_services)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::services_in_use)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::open_instance)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::close_instance)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::agent_started)

@@ -10,8 +10,9 @@ own_locators own_locators_of(const std::vector<attachment_view>& attachments, co
   for (const auto& attachment : attachments) {
     const auto found = offers.find(attachment.name);
     const auto& offer = found != offers.end() ? found->second : nothing;
-    const auto add = [&](const ip_prefix& prefix) {
+    const auto add = [&](const ip_prefix& prefix, bool is_learnt) {
       own_locator locator{attachment.port, attachment.locator};
+      locator.says.is_learnt = is_learnt;
       locator.says.state = !offer.of(prefix.address.family).is_usable() ? unusable
                            : standing.is_draining                       ? draining
                                                                         : usable;
@@ -21,9 +22,9 @@ own_locators own_locators_of(const std::vector<attachment_view>& attachments, co
     };
     if (attachment.is_shared)
       for (const auto& prefix : attachment.prefixes)
-        add(prefix);
+        add(prefix, false);
     for (const auto& prefix : offer.learnt)
-      add(ip_prefix::make(prefix.address, prefix.length));
+      add(ip_prefix::make(prefix.address, prefix.length), true);
   }
   return out;
 }

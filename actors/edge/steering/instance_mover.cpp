@@ -2,7 +2,6 @@
 
 #include "actors/edge/shared/messages.hpp"
 #include "actors/edge/shared/watched_link.hpp"
-#include "actors/edge/shared/watched_value.hpp"
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
 #include "actors/model/move_request.hpp"
@@ -26,17 +25,20 @@ constexpr unsigned rests_after_all = 9;
 
 } // namespace
 
-instance_mover::instance_mover(caf::actor_config& config, instance_mover_settings settings, caf::actor store_client)
+instance_mover::instance_mover(caf::actor_config& config, instance_mover_settings settings, caf::actor store_client,
+                               caf::actor cache)
     : runtime::observed_actor{config, "instance mover", edge_names::instance_mover(settings.node)},
-      settings_{std::move(settings)}, store_{*this, std::move(store_client)} {}
+      settings_{std::move(settings)}, store_{*this, std::move(store_client)}, state_{*this, std::move(cache)} {}
 
 caf::behavior instance_mover::make_behavior() {
-  (void)store_.watch(store::table::instances, "", [this](const watch_event& event) { follow_instance(event); });
-  return caf::message_handler{[this](runtime::tick_atom) { look(); }}.or_else(store_.handler());
+  state_.subscribe(topic::held(store::table::instances), [this](const state_event& event) { follow_instance(event); });
+  return caf::message_handler{[this](runtime::tick_atom) { look(); }}
+      .or_else(store_.handler())
+      .or_else(state_.handler());
 }
 
-void instance_mover::follow_instance(const watch_event& event) {
-  auto row = value_of<model::vnf_instance>(event);
+void instance_mover::follow_instance(const state_event& event) {
+  auto row = event.copy<model::vnf_instance>();
   if (!row) {
     if (event.what == watch_event::kind::erase)
       instances_.erase(event.entry.key);
@@ -52,23 +54,23 @@ void instance_mover::follow_instance(const watch_event& event) {
 }
 
 void instance_mover::watch_flows() {
-  (void)store_.watch(store::table::paths, "", [this](const watch_event& event) {
+  state_.subscribe(topic::held(store::table::paths), [this](const state_event& event) {
     const auto id = model::keys::parse_path(event.entry.key);
-    if (auto path = value_of<model::service_path>(event); path && id)
+    if (auto path = event.copy<model::service_path>(); path && id)
       paths_.insert_or_assign(*id, std::move(*path));
     else if (event.what == watch_event::kind::erase && id)
       paths_.erase(*id);
   });
-  (void)store_.watch(store::table::links, "", [this](const watch_event& event) {
+  state_.subscribe(topic::prefix(store::table::links, ""), [this](const state_event& event) {
     if (event.entry.key.starts_with(model::keys::all_shared_links)) // a copy
       return;
-    if (const auto link = value_of<model::link_state>(event))
+    if (const auto* link = event.now<model::link_state>())
       delays_.set(delays_.number(link->from), delays_.number(link->to), static_cast<float>(link->delay_us));
     else if (const auto gone = erased_link(event))
       delays_.set(delays_.find(gone->from), delays_.find(gone->to), -1);
   });
-  (void)store_.watch(store::table::mappings, "", [this](const watch_event& event) {
-    if (const auto mapping = value_of<model::eid_mapping>(event); mapping && !mapping->node.empty())
+  state_.subscribe(topic::held(store::table::mappings), [this](const state_event& event) {
+    if (const auto* mapping = event.now<model::eid_mapping>(); mapping != nullptr && !mapping->node.empty())
       homes_.insert_or_assign(event.entry.key, mapping->node);
     else if (event.what == watch_event::kind::erase)
       homes_.erase(event.entry.key);
@@ -92,7 +94,7 @@ void instance_mover::look() {
     if (moving.contains(known.row.vnf_class))
       continue;
     if (const auto to = known.place.wanted(here, delays_, clock().now(), settings_.pace);
-        to && !would_gather_class(known.row, delays_.name(*to))) {
+        to && knows_all_of(known.row.vnf_class) && !would_gather_class(known.row, delays_.name(*to))) {
       moving.insert(known.row.vnf_class);
       ask(name, known, *to);
     }
@@ -101,6 +103,15 @@ void instance_mover::look() {
     --rests_;
   else if (is_needed)
     read_flows();
+}
+
+bool instance_mover::knows_all_of(const std::string& vnf_class) {
+  if (state_.mode().is_whole)
+    return true;
+  const auto [read, is_new] = read_classes_.try_emplace(vnf_class, false);
+  if (is_new)
+    state_.hold(topic::instances_of(vnf_class), [&has_all = read->second](const state_event&) { has_all = true; });
+  return read->second;
 }
 
 /// Who has several instances wants one to be left when an edge fails.

@@ -9,6 +9,7 @@
 
 #include "actors/edge/steering/relocation.hpp"
 #include "actors/model/model.hpp"
+#include "actors/state/state_client.hpp"
 #include "actors/store/client/actor_store.hpp"
 #include "runtime/actor/observed.hpp"
 
@@ -24,7 +25,8 @@ struct instance_mover_settings {
 
 class instance_mover : public runtime::observed_actor {
 public:
-  instance_mover(caf::actor_config& config, instance_mover_settings settings, caf::actor store_client);
+  instance_mover(caf::actor_config& config, instance_mover_settings settings, caf::actor store_client,
+                 caf::actor cache);
 
   caf::behavior make_behavior() override;
   [[nodiscard]] runtime::state_entries state_summary() const override;
@@ -36,10 +38,11 @@ private:
     relocation place;
   };
 
-  void follow_instance(const store::watch_event& event);
+  void follow_instance(const state_event& event);
   void watch_flows();
   void look();
   [[nodiscard]] bool would_gather_class(const model::vnf_instance& row, std::string_view to) const;
+  [[nodiscard]] bool knows_all_of(const std::string& vnf_class);
   void read_flows();
   void see(const model::flow_record& flow);
   /// Empty when nobody is known to have it.
@@ -48,6 +51,9 @@ private:
 
   const instance_mover_settings settings_;
   actor_store store_;
+  state_client state_;
+  /// Where the edge pulls instances on demand: the classes of which one is to move, and whether all are there.
+  std::map<std::string, bool> read_classes_;
   bool watches_flows_ = false;
   std::map<std::string, known_instance> instances_;
   std::map<model::path_id, model::service_path> paths_;

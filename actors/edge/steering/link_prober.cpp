@@ -1,7 +1,6 @@
 #include "actors/edge/steering/link_prober.hpp"
 
 #include "actors/edge/service/chain_chooser.hpp"
-#include "actors/edge/shared/watched_value.hpp"
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
 #include "actors/policy/delay_table.hpp"
@@ -15,8 +14,6 @@
 #include <utility>
 
 namespace glocal::actors {
-
-using store::watch_event;
 
 namespace {
 
@@ -58,7 +55,7 @@ caf::behavior link_prober::make_behavior() {
   for (const auto& each : settings_.uplinks)
     for (const auto& router : each.routers)
       give_slot(routers_.emplace_back(way{.to = router, .through = each.port}), --slot);
-  watch_global_state();
+  state_.subscribe(topic::edges(), [this](const state_event& event) { follow_edge(event); });
   if (const auto agent = directory_->find(edge_names::switch_agent(settings_.node)))
     send(agent, which_edges{});
   measured_ = clock().now();
@@ -71,52 +68,48 @@ caf::behavior link_prober::make_behavior() {
         crossed_.clear();
         tell_detours();
       },
-      [this](const edges_crossed& news) { crossed_ = news.rlocs; },
+      [this](const edges_crossed& news) {
+        crossed_ = news.rlocs;
+        // A path must not leave its functions because their edge did not answer when it last had its turn.
+        const auto silent_before = silent_.size();
+        for (auto& [node, to] : links_)
+          if (to.pace.is_silent && !to.pace.is_steady && crossed_.contains(to.rloc)) {
+            for (auto& way : to.ways)
+              way.before = way.counted;
+            to.pace.missed = 0;
+            to.pace.is_silent = false;
+            silent_.erase(node);
+          }
+        if (silent_.size() < silent_before)
+          tell_silent();
+      },
       // The lease took what was published with it.
       [this](const lease_regained&) {
         for (auto& [node, link] : links_)
           link.published.reset();
       },
   }
-      .or_else(store_.handler());
+      .or_else(store_.handler())
+      .or_else(state_.handler());
 }
 
-void link_prober::watch_global_state() {
-  (void)store_.watch(store::table::instances, "", [this](const watch_event& event) {
-    const auto instance = value_of<model::vnf_instance>(event);
-    if (!settings_.uplinks.empty() && (instance || event.what == watch_event::kind::erase))
-      needed_.follow_instance(event.entry.key, instance);
-    if (instance)
-      follow("instance/" + event.entry.key, {{instance->node, instance->rloc}});
-    else if (event.what == watch_event::kind::erase)
-      follow("instance/" + event.entry.key, {});
-  });
-  (void)store_.watch(store::table::mappings, "", [this](const watch_event& event) {
-    const auto mapping = value_of<model::eid_mapping>(event);
-    if (!settings_.uplinks.empty() && (mapping || event.what == watch_event::kind::erase))
-      needed_.follow_mapping(event.entry.key, mapping);
-    if (mapping)
-      follow("mapping/" + event.entry.key,
-             {{mapping->node, mapping->rloc, mapping->eid.length, mapping->locator.has_value()}});
-    else if (event.what == watch_event::kind::erase)
-      follow("mapping/" + event.entry.key, {});
-  });
-}
-
-void link_prober::follow(const std::string& key, std::optional<link_targets::mention> now) {
-  // Behind what is in the mailbox already: a snapshot's many rows make one refresh.
-  if (targets_.follow(key, std::move(now)) && !std::exchange(are_links_stale_, true))
+void link_prober::follow_edge(const state_event& event) {
+  const auto* edge = event.about<known_edge>();
+  if (edge == nullptr)
+    return;
+  if (!settings_.uplinks.empty())
+    needed_.follow(edge->name, event.now<known_edge>());
+  // Behind what is in the mailbox already: a snapshot's many edges make one refresh.
+  if (targets_.follow(edge->name, event.now<known_edge>()) && !std::exchange(are_links_stale_, true))
     send(this, caf::update_atom::value);
 }
 
 std::map<std::string, link_prober::link> link_prober::wanted_links() {
-  const auto has_several_ways = [this](const std::string& node) { return ways_to(node, {}).size() > 1; };
   std::map<std::string, link> out;
   const auto routers = gateways_.size() + routers_.size();
   auto ways = routers;
-  for (const auto& each : targets_.wanted(has_several_ways)) {
-    link made{
-        .rloc = each.rloc, .ways = ways_to(each.node, each.rloc), .when = each.when, .is_locator = each.is_locator};
+  for (const auto& each : targets_.wanted(settings_.underlays.size() > 1)) {
+    link made{.rloc = each.rloc, .ways = ways_to(each), .when = each.when, .is_locator = each.is_locator};
     if ((ways += made.ways.size()) > max_links) {
       note_error("more than " + std::to_string(max_links - routers) +
                  " links to other edges (underlay port and RLOC): the rest are not probed");
@@ -169,11 +162,10 @@ void link_prober::refresh_links() {
     paces_.push_back(&to.pace);
 }
 
-std::vector<link_prober::way> link_prober::ways_to(const std::string& node, const ip_address& rloc) const {
+std::vector<link_prober::way> link_prober::ways_to(const link_targets::target& edge) const {
   std::vector<way> out;
-  std::vector<ip_address> rlocs{rloc};
-  if (const auto others = settings_.further_rlocs.find(node); others != settings_.further_rlocs.end())
-    rlocs.insert(rlocs.end(), others->second.begin(), others->second.end());
+  std::vector<ip_address> rlocs{edge.rloc};
+  rlocs.append_range(edge.further_rlocs);
   for (const auto through : settings_.underlays)
     for (const auto& to : rlocs)
       out.push_back({.to = to, .through = through});
@@ -415,15 +407,20 @@ void link_prober::note_silent(std::set<std::string> silent) {
   for (const auto& node : silent_)
     if (!silent.contains(node))
       log_event(event_kind::health, spdlog::level::info, fmt::format("edge {} is reachable again", node));
+  const bool has_found_one = !std::ranges::includes(silent, silent_);
   silent_ = std::move(silent);
-  for (auto& [node, to] : links_)
+  for (auto& [node, to] : links_) {
     to.pace.is_silent = silent_.contains(node);
+    if (to.pace.is_silent && has_found_one) // edges often come back together: it need not wait for its turn
+      to.pace.rested = link_pace::never;
+  }
 }
 
 void link_prober::tell_silent() {
   const auto modules = edge_names::service_module(settings_.node, "");
   for (const auto& [name, actor] : directory_->entries())
-    if (name.starts_with(modules) || name == edge_names::path_keeper(settings_.node))
+    if (name.starts_with(modules) || name == edge_names::path_keeper(settings_.node) ||
+        name == edge_names::controller(settings_.node))
       send(actor, edges_unreachable{silent_});
 }
 
@@ -476,10 +473,12 @@ void link_prober::publish() {
     const auto& measured = to.ways[to.used].measured;
     if (!measured || !to.is_published())
       continue;
-    if (!to.published)
-      publish(node, to);
-    else if (differs(*measured, *to.published))
+    if (!to.published) {
+      if (allowance_ > 0 || writing_ == 0) // a store that has failed is tried with one
+        publish(node, to);
+    } else if (differs(*measured, *to.published)) {
       changes.emplace(std::abs(price_us(*measured) - price_us(*to.published)), &node);
+    }
   }
   for (auto next = changes.begin(); allowance_ >= 1 && next != changes.end(); --allowance_, ++next)
     publish(*next->second, links_.at(*next->second));
@@ -522,7 +521,10 @@ void link_prober::publish(const std::string& node, link& to) {
     store_.put(store::table::links, key, model::encode(to.published.value()), settings_.lease,
                [this, node](const expected<store::op_result, store::store_error>& done) {
                  --writing_;
-                 if (const auto known = links_.find(node); known != links_.end() && !(done && done->ok()))
+                 if (done && done->ok())
+                   return;
+                 allowance_ = -static_cast<double>(settings_.most_changes);
+                 if (const auto known = links_.find(node); known != links_.end())
                    known->second.published.reset(); // the next period tries again
                });
   }

@@ -21,14 +21,16 @@
 // afterwards, as they don't come back all at once. With only one other edge, the underlay's routers are asked as well.
 // Bounds: `max_links` ways, the most important ones; rows for landmarks, beacons and `policy::nearest_links` more;
 // `most_changes` of them a period, the greatest ones.
-// State: rebuilt from watches after a restart.
+// State: rebuilt from the list of edges after a restart.
 
 #include "actors/edge/shared/edge_offers.hpp"
 #include "actors/edge/shared/messages.hpp"
 #include "actors/edge/steering/link_targets.hpp"
 #include "actors/edge/steering/needed_edges.hpp"
 #include "actors/edge/steering/ping_schedule.hpp"
+#include "actors/state/state_client.hpp"
 #include "actors/store/client/actor_store.hpp"
+#include "actors/store/shared/names.hpp"
 #include "dataplane/southbound/counters.hpp"
 #include "runtime/actor/directory.hpp"
 #include "runtime/actor/observed.hpp"
@@ -71,8 +73,6 @@ struct link_prober_settings {
   std::chrono::milliseconds settle{3000};
   /// This edge's ports into the underlay, the preferred one first; `no_port`: whichever leads there.
   std::vector<dataplane::port_id> underlays{dataplane::no_port};
-  /// By edge, the RLOCs it has besides the one it is known by.
-  std::map<std::string, std::vector<ip_address>> further_rlocs{};
   /// The next routers, by port. None that is an edge itself: it can't tell which of the two is gone.
   std::map<dataplane::port_id, ip_address> gateways{};
   std::vector<watched_uplink> uplinks{};
@@ -127,13 +127,12 @@ private:
     [[nodiscard]] bool is_published() const noexcept { return when == link_targets::published::always || is_near; }
   };
 
-  void watch_global_state();
-  void follow(const std::string& key, std::optional<link_targets::mention> now);
+  void follow_edge(const state_event& event);
   void refresh_links();
   /// As far as there are slots for them.
   [[nodiscard]] std::map<std::string, link> wanted_links();
   void look();
-  [[nodiscard]] std::vector<way> ways_to(const std::string& node, const ip_address& rloc) const;
+  [[nodiscard]] std::vector<way> ways_to(const link_targets::target& edge) const;
   void give_slot(way& to, std::size_t slot) const;
   [[nodiscard]] bool is_needed(const link& to) const;
   void look_at_links();
@@ -172,6 +171,7 @@ private:
   const dataplane::counters& counters_;
   const std::shared_ptr<runtime::directory> directory_;
   actor_store store_;
+  state_client state_{*this, directory_->find(store_cache_name)};
   link_targets targets_{settings_.node};
   /// Empty without uplinks.
   needed_edges needed_{settings_.node};

@@ -8,24 +8,18 @@ namespace {
 /// Two of each edge; the borders have IPv6 only at border2.
 needed_edges provider_as_seen_by(const std::string& node, bool has_borders = true) {
   needed_edges out{node};
-  const auto attach = [&](const std::string& edge, const std::string& prefix) {
-    out.follow_mapping(prefix + edge, model::eid_mapping{0, parse_prefix(prefix).value(), edge, {}});
-  };
-  for (const auto* edge : {"sub1", "sub2"})
-    for (const auto* prefix : {"10.1.0.0/24", "2001:db8::/48"})
-      attach(edge, prefix);
-  attach("dc1", "10.2.0.0/24");
+  const known_edge::group inside_v4{0, ip_family::v4, false}, inside_v6{0, ip_family::v6, false},
+      outside_v4{0, ip_family::v4, true}, outside_v6{0, ip_family::v6, true};
+  std::vector<known_edge> edges{{.name = "sub1", .groups = {inside_v4, inside_v6}},
+                                {.name = "sub2", .groups = {inside_v4, inside_v6}},
+                                {.name = "dc1", .classes = {"firewall"}, .groups = {inside_v4}},
+                                {.name = "dc2", .classes = {"firewall"}}};
   if (has_borders) {
-    attach("border1", "0.0.0.0/0");
-    attach("border2", "0.0.0.0/0");
-    attach("border2", "::/0");
+    edges.push_back({.name = "border1", .groups = {outside_v4}});
+    edges.push_back({.name = "border2", .groups = {outside_v4, outside_v6}});
   }
-  for (const std::string edge : {"dc1", "dc2"}) {
-    model::vnf_instance firewall;
-    firewall.vnf_class = "firewall";
-    firewall.node = edge;
-    out.follow_instance("fw-" + edge, firewall);
-  }
+  for (const auto& edge : edges)
+    out.follow(edge.name, &edge);
   return out;
 }
 
@@ -38,7 +32,7 @@ TEST_CASE("an edge misses a group only when all its edges are silent, by IP vers
   CHECK(seen.missing(homes, ip_family::v6, {"border2"}) == missing_reach{1, false});
   CHECK(seen.missing(homes, ip_family::v4, {"dc1", "dc2"}) == missing_reach{1, false});
   CHECK(seen.missing({"other", 7}, ip_family::v4, {"border1", "border2"}) == missing_reach{});
-  seen.follow_instance("fw-dc2", std::nullopt);
+  seen.follow("dc2", nullptr);
   CHECK(seen.missing(homes, ip_family::v4, {"dc1"}) == missing_reach{1, false});
 }
 

@@ -1,6 +1,5 @@
 #include "actors/edge/steering/path_keeper.hpp"
 
-#include "actors/edge/shared/watched_value.hpp"
 #include "actors/edge/vnf/vnf_host.hpp"
 #include "actors/model/catalogue_keys.hpp"
 #include "actors/model/codec.hpp"
@@ -50,10 +49,6 @@ void note_steering(const model::service_path& path, std::size_t other_paths, boo
                   is_for_balance ? ", to balance the load" : ""));
 }
 
-bool is_change(const watch_event& event) noexcept {
-  return event.what == watch_event::kind::put || event.what == watch_event::kind::erase;
-}
-
 } // namespace
 
 path_keeper::path_keeper(caf::actor_config& config, path_keeper_settings settings, const dataplane::counters& counters,
@@ -63,7 +58,7 @@ path_keeper::path_keeper(caf::actor_config& config, path_keeper_settings setting
       store_{*this, std::move(store_client)}, steering_{settings_.seed}, requests_{settings_.node} {}
 
 caf::behavior path_keeper::make_behavior() {
-  watch_global_state();
+  subscribe();
   delayed_send(this, sweep_period, runtime::sweep_atom_v);
   const auto monitors = edge_names::vnf_monitor(settings_.node, "");
   for (const auto& [name, actor] : directory_->entries())
@@ -79,7 +74,7 @@ caf::behavior path_keeper::make_behavior() {
         stand_in();
       },
       [this](const tags_exhausted& news) {
-        if (auto change = steering_.give_up(news.path, news.instance, settings_.tags->of(news.instance)))
+        if (auto change = steering_.give_up(news.path, news.instance, news.tags))
           apply({std::move(*change)}, given_up_);
       },
       [this](runtime::tick_atom) {
@@ -98,26 +93,35 @@ caf::behavior path_keeper::make_behavior() {
       [this](which_instances) { look_for_missing(); },
       [this](runtime::sweep_atom) { sweep(); },
   }
-      .or_else(catalogue_.handler())
+      .or_else(state_.handler())
       .or_else(store_.handler());
 }
 
-void path_keeper::watch_global_state() {
-  catalogue_.start();
-  (void)store_.watch(store::table::catalogue, std::string{model::keys::all_wanted},
-                     [this](const watch_event& event) { follow_wanted(event); });
-  (void)store_.watch(store::table::instances, "", [this](const watch_event& event) {
-    if (!is_change(event))
-      return;
-    auto instance = value_of<model::vnf_instance>(event);
-    if (instance && instance->node == settings_.node)
-      look_for_missing_later();
-    steering_.update(event.entry.key, std::move(instance));
-    mark_stale(); // one that takes no more flows gives away its paths
-  });
-  (void)store_.watch(store::table::paths, "", [this](const watch_event& event) { follow_path(event); });
-  (void)store_.watch(store::table::placement, std::string{model::reload_notice::all},
-                     [this](const watch_event& event) { follow_reload(event); });
+void path_keeper::subscribe() {
+  steering_.ask_before_repairs([this](const std::string& vnf_class) { return needs_.knows(vnf_class); });
+  state_.follow_catalogue([this](const catalogue_view& before) { follow_catalogue(before); });
+  state_.subscribe(topic::prefix(store::table::catalogue, std::string{model::keys::all_wanted}),
+                   [this](const state_event& event) { follow_wanted(event); });
+  state_.subscribe(topic::held(store::table::instances), [this](const state_event& event) { follow_instance(event); });
+  state_.hold(topic::instances_at(settings_.node));
+  state_.subscribe(topic::held(store::table::paths), [this](const state_event& event) { follow_path(event); });
+  state_.subscribe(topic::prefix(store::table::placement, std::string{model::reload_notice::all}),
+                   [this](const state_event& event) { follow_reload(event); });
+}
+
+void path_keeper::follow_instance(const state_event& event) {
+  if (!event.is_change())
+    return;
+  const auto* instance = event.now<model::vnf_instance>();
+  const bool is_own = instance != nullptr && instance->node == settings_.node;
+  if (is_own)
+    look_for_missing_later();
+  needs_.follow_instance(event.entry.key, is_own ? instance : nullptr);
+  if (instance == nullptr && !state_.mode().is_whole)
+    steering_.drop(event.entry.key);
+  else
+    steering_.update(event.entry.key, event.copy<model::vnf_instance>());
+  mark_stale(); // one that takes no more flows gives away its paths
 }
 
 void path_keeper::announce_reload() {
@@ -130,7 +134,7 @@ void path_keeper::announce_reload() {
 }
 
 /// The rows of the snapshot are of reloads that are over.
-void path_keeper::follow_reload(const watch_event& event) {
+void path_keeper::follow_reload(const state_event& event) {
   reloads_live_ |= event.what == watch_event::kind::live;
   if (!reloads_live_ || event.what != watch_event::kind::put)
     return;
@@ -142,12 +146,14 @@ void path_keeper::follow_reload(const watch_event& event) {
 }
 
 void path_keeper::follow_catalogue(const catalogue_view& before) {
-  for_each_change(before.classes, catalogue_.now().classes, std::bind_front(&path_keeper::follow_class, this));
-  for_each_change(before.services, catalogue_.now().services, std::bind_front(&path_keeper::follow_service, this));
+  for_each_change(before.classes, state_.catalogue().classes, std::bind_front(&path_keeper::follow_class, this));
+  for_each_change(
+      before.services, state_.catalogue().services,
+      [this](const std::string& name, std::optional<model::service> now) { steering_.update(name, std::move(now)); });
 }
 
-void path_keeper::follow_wanted(const watch_event& event) {
-  if (!is_change(event))
+void path_keeper::follow_wanted(const state_event& event) {
+  if (!event.is_change())
     return;
   std::uint32_t instances = 0;
   const auto& text = event.entry.value;
@@ -156,41 +162,25 @@ void path_keeper::follow_wanted(const watch_event& event) {
                   event.what == watch_event::kind::put ? event.entry.version : 0);
 }
 
-void path_keeper::follow_service(const std::string& name, std::optional<model::service> service) {
-  if (service)
-    for (const auto& vnf_class : service->chain)
-      watch_digest(vnf_class);
-  steering_.update(name, std::move(service));
-}
-
-/// For good: paths may still cross a class that is gone.
-void path_keeper::watch_digest(const std::string& vnf_class) {
-  if (watched_classes_.insert(vnf_class).second)
-    (void)store_.watch(store::table::digests, model::keys::digest(vnf_class),
-                       [this, vnf_class](const watch_event& news) { follow_digest(vnf_class, news); });
-}
-
 void path_keeper::follow_class(const std::string& name, std::optional<model::vnf_class> vnf_class) {
   requests_.update(name, vnf_class);
   steering_.update(name, std::move(vnf_class));
-  watch_digest(name);
 }
 
-void path_keeper::follow_path(const watch_event& event) {
+void path_keeper::follow_path(const state_event& event) {
   paths_live_ |= event.what == watch_event::kind::live;
   const auto id = model::keys::parse_path(event.entry.key);
-  if (!id || !is_change(event))
+  if (!id || !event.is_change())
     return;
-  auto path = value_of<model::service_path>(event);
+  auto path = event.copy<model::service_path>();
   if (path && steering_.is_amiss(*path))
     mark_stale();
   steering_.update(*id, std::move(path), event.at);
 }
 
-void path_keeper::follow_digest(const std::string& vnf_class, const watch_event& event) {
-  // A prefix watch on "fw" also sees "fw-2".
-  if (!is_change(event) || event.entry.key != model::keys::digest(vnf_class))
-    return;
+void path_keeper::follow_digest(const std::string& vnf_class, const state_event& event) {
+  if (event.what == watch_event::kind::live) // a repair may have waited for it
+    mark_stale();
   const auto digest = digests_.read(vnf_class, event);
   if (!digest)
     return;
@@ -220,6 +210,9 @@ void path_keeper::sweep() {
   apply(std::move(unwritten), repaired_);
   unreachable_.empty() ? mark_stale() : stand_in();
   ask_for_instances();
+  if (const auto agent = directory_->find(edge_names::switch_agent(settings_.node)))
+    request(agent, agent_timeout, which_services{})
+        .then([this](const services_in_use& used) { needs_.use(used.names); }, [](const caf::error&) {});
 }
 
 void path_keeper::stand_in() {
@@ -397,7 +390,7 @@ void path_keeper::settle(const path_steering::change& wanted, const store::op_re
   }
   if (!result.ok())
     ++adopted_;
-  if (!result.found)
+  if (!result.found || !steering_.has_path(wanted.path.id)) // the edge may have dropped it meanwhile
     return;
   steering_.update(wanted.path.id, model::decode<model::service_path>(result.found->value), result.found->version);
   if (!result.ok())

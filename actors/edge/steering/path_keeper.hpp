@@ -8,18 +8,19 @@
 // Asks the central MANO for more instances, or fewer, of the classes it has some of (scale_requests.hpp), and tells
 // it which instances the edge's own flows cross.
 //
-// State: rebuilt from watches after a restart; monitors say again how their instances are.
+// It follows the paths and instances that the edge holds; what it has the edge pull beyond is in steering_needs.hpp.
+// State: rebuilt from subscriptions after a restart; monitors say again how their instances are.
 
-#include "actors/catalogue/catalogue_follower.hpp"
 #include "actors/edge/shared/digest_reader.hpp"
-#include "actors/edge/shared/edge_shared_state.hpp"
 #include "actors/edge/shared/messages.hpp"
 #include "actors/edge/shared/path_accounts.hpp"
-#include "actors/edge/shared/path_tags.hpp"
 #include "actors/edge/steering/path_steering.hpp"
 #include "actors/edge/steering/reloading_edges.hpp"
 #include "actors/edge/steering/scale_requests.hpp"
+#include "actors/edge/steering/steering_needs.hpp"
+#include "actors/state/state_client.hpp"
 #include "actors/store/client/actor_store.hpp"
+#include "actors/store/shared/names.hpp"
 #include "dataplane/southbound/counters.hpp"
 #include "runtime/actor/directory.hpp"
 #include "runtime/actor/message.hpp"
@@ -34,15 +35,16 @@
 
 namespace glocal::actors {
 
-struct path_keeper_settings : edge_shared_state {
-  explicit path_keeper_settings(const edge_shared_state& shared) : edge_shared_state{shared} {}
-
+struct path_keeper_settings {
   std::string node;
   /// Of the random choices.
   std::uint64_t seed = 0;
   scaling_pace scaling{};
   /// To the keepers of other edges. Without one, they hear of repairs by the store alone.
   runtime::transport transport;
+
+  /// The switch agent's, which outlive both. Not null.
+  std::shared_ptr<const path_accounts> accounts = std::make_shared<path_accounts>();
 };
 
 class path_keeper : public runtime::observed_actor {
@@ -55,16 +57,15 @@ public:
   [[nodiscard]] runtime::state_entries state_summary() const override;
 
 private:
-  void watch_global_state();
-  void follow_path(const store::watch_event& event);
+  void subscribe();
+  void follow_instance(const state_event& event);
+  void follow_path(const state_event& event);
   void follow_catalogue(const catalogue_view& before);
-  void follow_wanted(const store::watch_event& event);
-  void follow_reload(const store::watch_event& event);
+  void follow_wanted(const state_event& event);
+  void follow_reload(const state_event& event);
   void announce_reload();
-  void follow_service(const std::string& name, std::optional<model::service> service);
   void follow_class(const std::string& name, std::optional<model::vnf_class> vnf_class);
-  void watch_digest(const std::string& vnf_class);
-  void follow_digest(const std::string& vnf_class, const store::watch_event& event);
+  void follow_digest(const std::string& vnf_class, const state_event& event);
   /// Looks for repairs behind what is in the mailbox already: a snapshot's many events are one look.
   void mark_stale();
   void sweep();
@@ -89,15 +90,11 @@ private:
   const dataplane::counters& counters_;
   const std::shared_ptr<runtime::directory> directory_;
   actor_store store_;
-  catalogue_follower catalogue_{*this,
-                                store_,
-                                {},
-                                {[this](const catalogue_view& before) { follow_catalogue(before); },
-                                 [this](std::string what) { note_error(std::move(what)); }}};
+  state_client state_{*this, directory_->find(store_cache_name)};
   path_steering steering_;
   scale_requests requests_;
   digest_reader digests_{[this](std::string what) { note_error(std::move(what)); }};
-  std::set<std::string> watched_classes_;
+  steering_needs needs_{state_, [this](const auto& vnf_class, const auto& event) { follow_digest(vnf_class, event); }};
   /// Paths whose change is on its way.
   std::map<model::path_id, path_steering::change> changing_;
   /// Those of them that were so at the last sweep too.

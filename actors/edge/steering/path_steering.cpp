@@ -104,6 +104,14 @@ void path_steering::update(const std::string& name, std::optional<model::vnf_ins
       note_orphaned(id);
 }
 
+void path_steering::drop(const std::string& instance) {
+  const auto row = instances_.find(instance);
+  // One that ends stops taking flows first, and the cache keeps those that its paths name.
+  if (row != instances_.end() && row->second.takes_flows() && crossings_.of(instance).empty())
+    instances_.erase(row);
+  update(instance, std::optional<model::vnf_instance>{});
+}
+
 void path_steering::update(const std::string& name, std::optional<model::vnf_class> vnf_class) {
   follow(classes_, name, std::move(vnf_class));
 }
@@ -114,8 +122,11 @@ void path_steering::update(const std::string& name, std::optional<model::service
 
 bool path_steering::update(const model::class_digest& digest) {
   const auto before = std::exchange(candidates_[digest.vnf_class], digest.candidates);
-  for (const auto& candidate : digest.candidates)
+  for (const auto& candidate : digest.candidates) {
     moved_.erase(candidate.instance);
+    if (!std::ranges::contains(before, candidate.instance, &model::class_digest::candidate::instance))
+      ended_.erase(candidate.instance); // it was only drained when the cache dropped its row
+  }
   if (digest.hands > 1)
     large_classes_[digest.vnf_class].update(digest);
   else
@@ -172,6 +183,13 @@ void path_steering::note_orphaned(model::path_id id) {
 bool path_steering::is_here(const std::string& instance) const {
   const auto known = here_.find(instance);
   return known != here_.end() && known->second.is_healthy;
+}
+
+bool path_steering::has_own_instance_of(const std::string& vnf_class) const {
+  return std::ranges::any_of(here_, [&](const auto& own) {
+    const auto row = instances_.find(own.first);
+    return row != instances_.end() && row->second.vnf_class == vnf_class;
+  });
 }
 
 bool path_steering::is_lost(const std::string& instance, model::path_id on) const {
@@ -285,6 +303,8 @@ std::optional<path_steering::change> path_steering::repaired(const known_path& k
       continue;
     const auto* vnf_class = is_bypassed || is_lost(name, path.id) ? class_at(path, i) : nullptr;
     if (vnf_class == nullptr || (is_bypassed && is_stateful(*vnf_class)))
+      continue;
+    if (is_bypassed ? !has_own_instance_of(*vnf_class) : !knows_class_(*vnf_class))
       continue;
     auto other = replacement(*vnf_class, known, name);
     if (is_bypassed) {

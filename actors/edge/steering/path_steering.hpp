@@ -60,10 +60,18 @@ public:
   // The global state. What is not there (any more) is a nullopt.
   void update(model::path_id id, std::optional<model::service_path> path, store::revision version);
   void update(const std::string& name, std::optional<model::vnf_instance> instance);
+  /// Its row has left a cache that has only some: it may have ended, or is just not needed here.
+  void drop(const std::string& instance);
   void update(const std::string& name, std::optional<model::vnf_class> vnf_class);
   void update(const std::string& name, std::optional<model::service> service);
   /// True when it has other instances than before: only then can repairs() do more than before.
   bool update(const model::class_digest& digest);
+
+  /// An instance is replaced or bypassed only when `knows_class` says so: a digest that is not read yet must not count
+  /// as one without candidates.
+  void ask_before_repairs(std::function<bool(const std::string&)> knows_class) {
+    knows_class_ = std::move(knows_class);
+  }
 
   // What this edge sees for itself.
   void turned(const model::vnf_instance& instance, bool healthy);
@@ -86,6 +94,7 @@ public:
   /// The instances that should be at `node`, and of which it was not said how they have turned.
   [[nodiscard]] std::vector<model::vnf_instance> unheard_of(const std::string& node) const;
   [[nodiscard]] std::size_t paths() const noexcept { return paths_.size(); }
+  [[nodiscard]] bool has_path(model::path_id id) const { return paths_.contains(id); }
   [[nodiscard]] const path_crossings& crossings() const noexcept { return crossings_; }
   /// Whether repairs() may have something to say of it.
   [[nodiscard]] bool is_amiss(const model::service_path& path) const;
@@ -106,6 +115,7 @@ private:
   void note_orphaned(model::path_id id);
   [[nodiscard]] bool may_stand_in(const known_path& known) const;
   [[nodiscard]] bool is_here(const std::string& instance) const;
+  [[nodiscard]] bool has_own_instance_of(const std::string& vnf_class) const;
   /// The class at a position of a path; nullptr when it is gone past, and the path is not of its service as that is
   /// now.
   [[nodiscard]] const std::string* class_at(const model::service_path& path, std::size_t position) const;
@@ -124,6 +134,7 @@ private:
   [[nodiscard]] bool can_take_flows(const model::service_path& path, const model::service_path& of) const;
 
   policy::random_source random_;
+  std::function<bool(const std::string&)> knows_class_ = [](const std::string&) { return true; };
   std::map<model::path_id, known_path> paths_;
   path_crossings crossings_;
   std::map<std::string, model::vnf_instance> instances_;

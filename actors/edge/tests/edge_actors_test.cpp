@@ -451,6 +451,19 @@ TEST_CASE("a switch that is too far behind loses flows, but no path and no servi
   CHECK((!rules.empty() && rules.back().by_tenant.size() == 2));
 }
 
+TEST_CASE("an edge has neither rules nor a module for a service of a tenant that it does not serve") {
+  world w;
+  w.publish_service();
+  auto other = w.web;
+  other.name = "other";
+  other.tenant = 5;
+  w.describe(model::keys::service(other.name), model::encode(other));
+  w.pass(1s);
+  CHECK(w.fast_path.all<dataplane::set_classifier>().empty());
+  CHECK(w.e1.directory->find(edge_names::service_module("e1", "web")));
+  CHECK_FALSE(w.e1.directory->find(edge_names::service_module("e1", "other")));
+}
+
 TEST_CASE("an edge whose lease ran out publishes its flows again, and never lost its EIDs") {
   world w;
   const auto mapping = [&] {

@@ -18,7 +18,7 @@ struct living_world : world {
     firewall.rewrites = rewrites;
     firewall.when_down = when_down;
     firewall.health.failures = 3;
-    path_keeper_settings keeper{edge_shared_state{0}};
+    path_keeper_settings keeper;
     keeper.node = "e1";
     add(edge_names::path_keeper("e1"),
         simulation.system().spawn<path_keeper>(keeper, *fast_path.counters, e1_client, e1.directory));
@@ -79,7 +79,7 @@ struct living_world : world {
 
   model::vnf_class firewall;
   std::shared_ptr<imagined_driver> driver = std::make_shared<imagined_driver>();
-  edge_shared_state of_host{0};
+  vnf_host_settings of_host;
   caf::actor host;
 };
 
@@ -285,9 +285,9 @@ TEST_CASE("what the edge sends to see whether a function works is no load of its
   living_world w;
   const auto& checks = w.fast_path.counters->checks[2];
   CHECK(checks.answered.value() > 20);
-  w.fast_path.counters->ports[2].tx_packets.add(checks.packets.value() + 7);
+  w.fast_path.counters->ports[2].tx_packets.add(7);
   w.pass(1100ms);
-  CHECK(w.status("fw-1")->packets <= 7);
+  CHECK(w.status("fw-1")->packets == 7);
 }
 
 TEST_CASE("a chain that many flows take has several paths, so that its load can be split") {

@@ -15,7 +15,7 @@ using namespace glocal::actors::testing;
 namespace {
 
 path_keeper_settings keeper_of_e1() {
-  path_keeper_settings out{edge_shared_state{0}};
+  path_keeper_settings out;
   out.node = "e1";
   return out;
 }
@@ -36,6 +36,21 @@ ip_address rloc_of_pop(int number, int way = 0) {
 
 std::string name_of_pop(int number) {
   return fmt::format("a-pop-{:04}", number);
+}
+
+world world_with(std::vector<known_edge> edges_of_file) {
+  return world{model::fallback::drop, 4096, {}, std::move(edges_of_file)};
+}
+
+std::vector<known_edge> pops_in_file(int count, int rlocs_of_each) {
+  std::vector<known_edge> out;
+  for (int n = 0; n < count; ++n) {
+    auto& pop = out.emplace_back(name_of_pop(n));
+    for (int way = 0; way < rlocs_of_each; ++way)
+      pop.rlocs.push_back(rloc_of_pop(n, way));
+    pop.further_rlocs.assign(pop.rlocs.begin() + 1, pop.rlocs.end());
+  }
+  return out;
 }
 
 /// Edges that have only subscribers, and names before all others.
@@ -206,11 +221,10 @@ TEST_CASE("what a lease took with it is published again, also when the controlle
 }
 
 TEST_CASE("an edge with another RLOC is sent to there while the first does not answer") {
-  world w;
-  w.put(store::table::instances, "fw-1", model::encode(model::vnf_instance{"fw-1", "firewall", "dc", rloc_of_dc}));
   const auto other = *parse_ip("172.17.3.2");
+  auto w = world_with({{.name = "dc", .rlocs = {rloc_of_dc, other}, .further_rlocs = {other}}});
+  w.put(store::table::instances, "fw-1", model::encode(model::vnf_instance{"fw-1", "firewall", "dc", rloc_of_dc}));
   link_prober_settings settings{"e1"};
-  settings.further_rlocs["dc"] = {other};
   settings.underlays = {0, 9};
   start_prober(w, settings);
   const auto& detours = w.fast_path.detours;
@@ -265,7 +279,7 @@ TEST_CASE("an edge asks for an instance of its own to move when another edge's f
           model::encode(model::flow_record{"web", "dc", 0x10, tuple, 0}));
   }
   w.e1.directory->add(edge_names::instance_mover("e1"), w.simulation.own(w.simulation.system().spawn<instance_mover>(
-                                                            instance_mover_settings{"e1"}, w.e1_client)));
+                                                            instance_mover_settings{"e1"}, w.e1_client, w.cache())));
   w.pass(60s);
   const auto version = w.execute(store::get_op{store::table::instances, "fw-1"}).found->version;
   const auto asked = w.execute(store::get_op{store::table::catalogue, "move/e1/fw-1"}).found;
@@ -296,13 +310,11 @@ TEST_CASE("among hundreds of edges few are pinged, and fewer are published") {
 
 TEST_CASE("each of a thousand edges with four ways is sent to by one that answers, and they are not pinged at once") {
   constexpr int pops = 1000;
-  world w;
+  auto w = world_with(pops_in_file(pops, 2));
   w.publish_service();
   add_pops(w, pops);
   link_prober_settings settings{"e1"};
   settings.underlays = {0, 9};
-  for (int n = 0; n < pops; ++n)
-    settings.further_rlocs[name_of_pop(n)] = {rloc_of_pop(n, 1)};
   start_prober(w, settings);
   w.pass(2s);
   CHECK_FALSE(row_of(w, "e1/" + name_of_pop(pops - 1)));
@@ -326,12 +338,10 @@ TEST_CASE("each of a thousand edges with four ways is sent to by one that answer
 }
 
 TEST_CASE("of more ways than there is room for, those to instances are measured") {
-  world w;
+  auto w = world_with(pops_in_file(260, 4));
   add_pops(w, 260);
   link_prober_settings settings{"e1"};
   settings.underlays = {0, 7, 8, 9};
-  for (int n = 0; n < 260; ++n)
-    settings.further_rlocs[name_of_pop(n)] = {rloc_of_pop(n, 1), rloc_of_pop(n, 2), rloc_of_pop(n, 3)};
   start_prober(w, settings);
   w.pass(1s);
   w.publish_service();
@@ -482,7 +492,9 @@ TEST_CASE("the more edges have instances, the fewer changes each one publishes")
   for (auto& [rloc, delay] : w.fast_path.delays)
     delay *= 3;
   w.pass(20s);
-  const auto is_changed = [&](const auto& row) { return row.second != before.at(row.first); };
+  const auto is_changed = [&](const auto& row) {
+    return !before.contains(row.first) || row.second != before.at(row.first);
+  };
   const auto changes = std::ranges::count_if(w.published_us(), is_changed);
   CHECK(changes >= 5);
   CHECK(changes <= 4 + 20 * 4 * 64 / 512);
@@ -516,6 +528,18 @@ TEST_CASE("an unused edge is missed after its turn, and found again at once") {
   CHECK(w.silent == std::set{name_of_pop(150)});
   w.fast_path.deaf_rlocs.clear();
   w.pass(400ms);
+  CHECK(w.silent.empty());
+}
+
+TEST_CASE("an edge that has come back since its turn is not silent for a path that comes to lead through it") {
+  world_of_pops w{200, 5};
+  const auto back = name_of_pop(197);
+  REQUIRE(w.silent.contains(back));
+  w.fast_path.deaf_rlocs.erase(rloc_of_pop(197));
+  w.lead_path_through(197);
+  CHECK_FALSE(w.silent.contains(back));
+  w.fast_path.deaf_rlocs.clear();
+  w.pass(1s);
   CHECK(w.silent.empty());
 }
 

@@ -18,10 +18,12 @@ TEST_CASE("the module that keeps the flows of a removed service decides none of 
   w.simulation.hold_back(w.supervisor.id());
   w.publish_service();
   w.raise(connection);
-  w.simulation.release_all();
+  w.pass(100ms);
   CHECK(w.fast_path.all<dataplane::install_flow>().empty());
-  w.pass(1s);
   CHECK_FALSE(w.published(connection));
+  w.simulation.release_all(); // the packet has waited for the successor's module
+  w.pass(1s);
+  CHECK(w.published(connection));
 }
 
 TEST_CASE("a flow that the former rules have matched gets the chain that the new catalogue has for it") {

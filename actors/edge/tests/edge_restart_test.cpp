@@ -70,6 +70,7 @@ TEST_CASE("the switch has rules once the catalogue is known, even if that is emp
   CHECK_FALSE(w.fast_path.all<dataplane::set_classifier>().empty());
   w.publish_service();
   caf::anon_send_exit(w.s1.directory->find(std::string{store_node_name}), caf::exit_reason::kill);
+  w.empty_cache();
   for (const auto& name : {edge_names::controller("e1"), edge_names::switch_agent("e1")}) {
     w.pass(1s);
     caf::anon_send_exit(w.e1.directory->find(name), caf::exit_reason::kill);
@@ -201,6 +202,7 @@ TEST_CASE("a switch keeps the EIDs that it has until a new agent has read all of
         model::encode(model::eid_mapping{0, eid, "dc", rloc_of_dc}));
   const auto told = w.fast_path.all<dataplane::set_mappings>().size();
   w.simulation.network().partition({{"e1"}, {"s1"}});
+  w.empty_cache();
   caf::anon_send_exit(w.e1.directory->find(edge_names::switch_agent("e1")), caf::exit_reason::kill);
   w.pass(5s);
   CHECK(w.fast_path.all<dataplane::set_mappings>().size() == told);

@@ -10,6 +10,7 @@
 #include "actors/mano/mano_actor.hpp"
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
+#include "actors/state/state_cache.hpp"
 #include "actors/store/client/store_client.hpp"
 #include "actors/store/disk/memory_storage.hpp"
 #include "actors/store/membership/process_register.hpp"
@@ -58,7 +59,10 @@ public:
     counted.answers.add();
     const auto afar = delays.find(check.rloc);
     counted.round_trip_ns.set(afar == delays.end() ? 500'000 : 2 * static_cast<std::uint64_t>(afar->second.count()));
-    counted.packets.add(check.into == dataplane::no_port ? 0 : 2);
+    if (check.into == dataplane::no_port)
+      return;
+    counted.packets.add(2);
+    counters->ports[check.into].tx_packets.add(2);
   }
   std::size_t poll(std::span<dataplane::event> out) override {
     std::size_t count = 0;
@@ -187,7 +191,8 @@ inline const auto rloc_of_dc = *parse_ip("172.16.2.2");
 /// An edge "e1" and a store "s1". Instances run at "dc", which is not there: deciding needs only what is published.
 struct world {
   explicit world(model::fallback on_store_loss = model::fallback::drop, std::size_t most_paths = 4096,
-                 std::vector<model::eid_mapping> also_attached = {}) {
+                 std::vector<model::eid_mapping> also_attached = {},
+                 std::vector<known_edge> edges = {{"dc", {rloc_of_dc}}}) {
     web.on_store_loss = on_store_loss;
 
     store_node_settings node_settings;
@@ -198,18 +203,28 @@ struct world {
     s1.directory->add(std::string{store_node_name}, node);
     e1_client = make_client(e1);
 
-    edge_controller_settings controller{shared};
+    e1.directory->add(std::string{store_cache_name}, make_cache(e1, e1_client, std::move(edges)));
+
+    edge_controller_settings controller;
+    controller.traces = traces;
+    controller.sets = sets;
+    controller.reserve = reserve;
     controller.node = "e1";
+    controller.tenants = {0, 7, 9};
     controller.transport = e1;
     controller.mappings = std::move(also_attached);
     controller.mappings.push_back({0, *parse_prefix("10.1.0.0/24"), "e1", rloc_of_e1});
-    switch_agent_settings agent{shared};
+    switch_agent_settings agent;
+    agent.traces = traces;
+    agent.accounts = accounts;
+    agent.tags = tags;
+    agent.sets = sets;
+    agent.offers = offers;
     agent.node = "e1";
     agent.attachments = {{1, 0, {}, "subscribers"}, {2, 0, {}, "cafe"}};
     for (const auto& mapping : controller.mappings)
       agent.attachments.front().prefixes.push_back(mapping.eid);
     agent.most_visitors = 3;
-    agent.trusted_rlocs = {rloc_of_dc};
     agent.paths_kept = 2;
     agent.most_paths = most_paths;
     for (const auto& attachment : agent.attachments) {
@@ -245,6 +260,14 @@ struct world {
     where.directory->add(std::string{store_client_name}, client);
     return client;
   }
+
+  caf::actor make_cache(const runtime::transport& where, const caf::actor& client, std::vector<known_edge> edges = {}) {
+    return simulation.own(simulation.system().spawn<state_cache>(
+        state_cache_settings{.edges = std::move(edges), .transport = where}, client));
+  }
+  /// Actors that start from now on find nothing cached, as in a new process.
+  void empty_cache() { e1.directory->add(std::string{store_cache_name}, make_cache(e1, e1_client)); }
+  [[nodiscard]] caf::actor cache() const { return e1.directory->find(store_cache_name); }
 
   void pass(std::chrono::milliseconds span) {
     simulation.run();
@@ -312,11 +335,12 @@ struct world {
   std::shared_ptr<const store::hash_ring> ring =
       std::make_shared<const store::hash_ring>(*store::hash_ring::make({{"s1"}}, 16));
   recorded_switch fast_path;
-  edge_shared_state shared{2 * flow_reserve::chunk_flows};
-  std::shared_ptr<trace_book> traces = shared.traces;
-  std::shared_ptr<path_accounts> accounts = shared.accounts;
-  std::shared_ptr<path_tags> tags = shared.tags;
-  std::shared_ptr<flow_reserve> reserve = shared.reserve;
+  std::shared_ptr<trace_book> traces = std::make_shared<trace_book>();
+  std::shared_ptr<path_accounts> accounts = std::make_shared<path_accounts>();
+  std::shared_ptr<path_tags> tags = std::make_shared<path_tags>();
+  std::shared_ptr<edge_sets> sets = std::make_shared<edge_sets>();
+  std::shared_ptr<edge_offers> offers = std::make_shared<edge_offers>();
+  std::shared_ptr<flow_reserve> reserve = std::make_shared<flow_reserve>(2 * flow_reserve::chunk_flows);
   model::service web = web_service();
   caf::actor e1_client, supervisor;
   dataplane::hold_id last_hold = 0;

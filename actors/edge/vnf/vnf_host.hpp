@@ -16,7 +16,6 @@
 // unless its class is made of something else by then: the new check may be one that only the new recipe lets through.
 
 #include "actors/catalogue/catalogue_follower.hpp"
-#include "actors/edge/shared/edge_shared_state.hpp"
 #include "actors/edge/shared/messages.hpp"
 #include "actors/edge/shared/path_tags.hpp"
 #include "actors/edge/shared/vnf_driver.hpp"
@@ -60,9 +59,20 @@ inline constexpr std::chrono::milliseconds quiet_time{1000};
 /// What a function may have as its state: a frame carries it.
 inline constexpr std::size_t max_state_bytes = std::size_t{768} << 10;
 
-struct vnf_host_settings : edge_shared_state {
-  explicit vnf_host_settings(const edge_shared_state& shared) : edge_shared_state{shared} {}
+/// An instance that is here or about to be, and its arms in the switch.
+struct hosted_instance {
+  model::vnf_instance instance;
+  /// Of the class that it was made from.
+  std::uint64_t recipe = 0;
+  model::health_check health;
+  bool rewrites = false;
+  dataplane::port_config in, out;
+  bool running = false, is_on_trial = false;
+};
+/// By name.
+using hosted_instances = std::map<std::string, hosted_instance>;
 
+struct vnf_host_settings {
   std::string node;
   ip_address rloc;
   store::lease_id lease = 0;
@@ -72,6 +82,10 @@ struct vnf_host_settings : edge_shared_state {
   bool detached_driver = true;
   /// Off where functions are imagined: then only the driver says whether they are there.
   bool checks_functions = true;
+
+  // The node's, which outlive the actor. Neither is null.
+  std::shared_ptr<hosted_instances> hosted = std::make_shared<hosted_instances>();
+  std::shared_ptr<path_tags> tags = std::make_shared<path_tags>();
 };
 
 class vnf_host : public runtime::observed_actor {

@@ -62,7 +62,8 @@ xtr_actor::xtr_actor(caf::actor_config& config, xtr_settings settings, caf::acto
       directory_{std::move(directory)}, store_{*this, std::move(store_client)}, cache_{settings_.cache} {}
 
 caf::behavior xtr_actor::make_behavior() {
-  watch_mappings();
+  state_.subscribe(topic::held(store::table::mappings), [this](const state_event& event) { follow(event); });
+  state_.hold(topic::mappings_found(settings_.lease), [this](const state_event&) { ask_again(); });
   delayed_send(this, tick_period, runtime::tick_atom_v);
   return caf::message_handler{
       [this](const find_eid& wanted) {
@@ -85,7 +86,8 @@ caf::behavior xtr_actor::make_behavior() {
           publish(key);
       },
   }
-      .or_else(store_.handler());
+      .or_else(store_.handler())
+      .or_else(state_.handler());
 }
 
 void xtr_actor::on_exit() {
@@ -93,24 +95,19 @@ void xtr_actor::on_exit() {
     port_->serve(nullptr);
 }
 
-void xtr_actor::watch_mappings() {
-  (void)store_.watch(store::table::mappings, "", [this](const store::watch_event& event) { follow(event); });
+void xtr_actor::ask_again() {
+  if (!std::exchange(is_live_, true))
+    asks_until_ = clock().now() + settings_.cache.tries * (settings_.cache.pause + tick_period);
+  for (const auto& [tenant, eids] : std::exchange(found_before_, {}))
+    step([&, host = ip_prefix::make(eids.address, eids.address.bits()), id = tenant](auto& out) {
+      cache_.find({id, host}, clock().now(), out);
+    });
 }
 
-void xtr_actor::follow(const store::watch_event& event) {
-  using kind = store::watch_event::kind;
-  if (event.what == kind::live) {
-    if (!std::exchange(is_live_, true))
-      asks_until_ = clock().now() + settings_.cache.tries * (settings_.cache.pause + tick_period);
-    for (const auto& [tenant, eids] : std::exchange(found_before_, {}))
-      step([&, host = ip_prefix::make(eids.address, eids.address.bits()), id = tenant](auto& out) {
-        cache_.find({id, host}, clock().now(), out);
-      });
+void xtr_actor::follow(const state_event& event) {
+  if (!event.is_change())
     return;
-  }
-  if (event.what != kind::put && event.what != kind::erase)
-    return;
-  const auto mapping = event.what == kind::put ? model::decode<model::eid_mapping>(event.entry.value) : std::nullopt;
+  const auto mapping = event.copy<model::eid_mapping>();
   const auto* map_resolver = mapping ? model::map_resolver_of(*mapping) : nullptr;
   const auto known = delegations_.find(event.entry.key);
   if (map_resolver != nullptr) {
@@ -199,7 +196,7 @@ void xtr_actor::replace(const std::string& key, const std::optional<store::entry
   if (known != known_.end())
     change = store::compare_and_set_op{store::table::mappings, key, known->second, version, settings_.lease};
   call("writes", std::move(change), [this, key](const store::batch_reply& done) {
-    if (done && done->front().code == store::op_code::conflict) // what was read may have been the cache's
+    if (done && done->front().code == store::op_code::conflict)
       replace(key, done->front().found);
     else if (!done || !done->front().ok())
       unpublished_.insert(key);

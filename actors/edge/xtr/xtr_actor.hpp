@@ -11,8 +11,10 @@
 #include "actors/edge/shared/messages.hpp"
 #include "actors/lisp/datagram_port.hpp"
 #include "actors/lisp/map_cache.hpp"
+#include "actors/state/state_client.hpp"
 #include "actors/store/client/actor_store.hpp"
 #include "actors/store/client/paced_calls.hpp"
+#include "actors/store/shared/names.hpp"
 #include "runtime/actor/directory.hpp"
 #include "runtime/actor/observed.hpp"
 
@@ -48,8 +50,8 @@ public:
   [[nodiscard]] runtime::state_entries state_summary() const override;
 
 private:
-  void watch_mappings();
-  void follow(const store::watch_event& event);
+  void follow(const state_event& event);
+  void ask_again();
   /// Hands the cache something and carries out what it leads to.
   template <class Step>
   void step(Step what);
@@ -65,6 +67,7 @@ private:
   const xtr_settings settings_;
   const std::shared_ptr<runtime::directory> directory_;
   actor_store store_;
+  state_client state_{*this, directory_->find(store_cache_name)};
   paced_calls paced_{store_, [this] { return clock().now(); }};
   lisp::map_cache cache_;
   std::shared_ptr<lisp::datagram_port> port_;

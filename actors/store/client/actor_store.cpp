@@ -24,15 +24,12 @@ store_error meaning(const caf::error& fault) {
 } // namespace
 
 actor_store::actor_store(caf::event_based_actor& self, caf::actor client, const options& settings)
-    : self_{self}, client_{std::move(client)}, options_{settings} {
-  if (!options_.watches)
-    options_.watches = client_;
-}
+    : self_{self}, client_{std::move(client)}, options_{settings} {}
 
 actor_store::~actor_store() {
   // Not sent by self_: it may be on its way out itself.
   for (const auto& [id, callback] : watches_)
-    caf::anon_send(options_.watches, messages::watch_close{self_.id(), id});
+    caf::anon_send(client_, messages::watch_close{self_.id(), id});
 }
 
 void actor_store::execute(glocal::store::batch operations, batch_callback done) {
@@ -143,21 +140,20 @@ glocal::store::watch_id actor_store::watch(glocal::store::table of, std::string 
   return open({.of = of, .prefix = std::move(prefix)}, std::move(on_event));
 }
 
-glocal::store::watch_id actor_store::watch_containing(glocal::store::table of, std::string text,
-                                                      watch_callback on_event) {
-  return open({.of = of, .prefix = {}, .containing = std::move(text)}, std::move(on_event));
+glocal::store::watch_id actor_store::watch_key(glocal::store::table of, std::string key, watch_callback on_event) {
+  return open({.of = of, .prefix = std::move(key), .is_key = true}, std::move(on_event));
 }
 
 glocal::store::watch_id actor_store::open(messages::watch_open request, watch_callback on_event) {
   const auto id = request.id = next_watch_++;
   watches_[id] = std::make_shared<watch_callback>(std::move(on_event));
-  self_.send(options_.watches, std::move(request));
+  self_.send(client_, std::move(request));
   return id;
 }
 
 void actor_store::unwatch(glocal::store::watch_id id) {
   if (watches_.erase(id) > 0)
-    self_.send(options_.watches, messages::watch_close{self_.id(), id});
+    self_.send(client_, messages::watch_close{self_.id(), id});
 }
 
 void actor_store::grant_lease(glocal::store::lease_id id, std::chrono::milliseconds ttl, done_callback done) {

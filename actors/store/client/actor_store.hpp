@@ -32,8 +32,6 @@ public:
   struct options {
     /// Within it every callback is called; the client retries until then. Long enough for a connection to come back.
     std::chrono::milliseconds deadline{2000};
-    /// Who is asked for watches, if not the client: a store_cache shares them, also of those who read past it.
-    caf::actor watches{};
   };
 
   /// @param self the actor that owns this. @param client this node's store_client (see store_client.hpp).
@@ -54,10 +52,8 @@ public:
             page_callback done) override;
   [[nodiscard]] glocal::store::watch_id watch(glocal::store::table of, std::string prefix,
                                               watch_callback on_event) override;
-  /// Of a whole table, for who wants only rows that have this text in their values, and to hear when one of them has it
-  /// no more. It may be told of others as well.
-  [[nodiscard]] glocal::store::watch_id watch_containing(glocal::store::table of, std::string text,
-                                                         watch_callback on_event);
+  /// The same, at the one slot that can have the key. It may be told of longer keys as well.
+  [[nodiscard]] glocal::store::watch_id watch_key(glocal::store::table of, std::string key, watch_callback on_event);
   void unwatch(glocal::store::watch_id id) override;
   void grant_lease(glocal::store::lease_id id, std::chrono::milliseconds ttl, done_callback done) override;
   void renew_lease(glocal::store::lease_id id, done_callback done) override;

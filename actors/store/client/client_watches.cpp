@@ -3,6 +3,7 @@
 #include "actors/store/shared/frames.hpp"
 #include "actors/store/shared/names.hpp"
 #include "base/log.hpp"
+#include "store/api/slots.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -32,9 +33,10 @@ client_watches::client_watches(runtime::observed_actor& self, runtime::transport
 
 void client_watches::open(const caf::actor& watcher, const messages::watch_open& request) {
   const key name{watcher->id(), request.id};
+  const auto only = request.is_key ? store::slot_of(request.of, request.prefix, ring_->slot_count()) : request.only;
   std::vector<store::slot_id> slots;
   for (store::slot_id slot = 0; slot < ring_->slot_count(); ++slot)
-    if (!request.only || slot == *request.only)
+    if (!only || slot == *only)
       slots.push_back(slot);
   auto watch = std::make_unique<open_watch>(open_watch{watcher,
                                                        request.of,
@@ -137,8 +139,7 @@ void client_watches::on_reply(const key& name, store::subscription_id id, const 
     return;
   }
   if (reply.reply.error() == store::store_error::overloaded && !std::exchange(has_said_refused_, true))
-    spdlog::error("store node {} refuses further watches from this node, which has {} open; they wait for room. On an "
-                  "edge with many services, set store.cache so that the services share watches",
+    spdlog::error("store node {} refuses further watches from this node, which has {} open; they wait for room",
                   ring_->nodes()[opened.node].name, watches_.size());
   std::set<store::slot_id> served{opened.slots.begin(), opened.slots.end()}, refused;
   const auto node = opened.node;

@@ -96,10 +96,9 @@ struct watch_open {
   std::vector<store::slot_revision> from{};
   /// The only slot that can have such keys.
   std::optional<store::slot_id> only{};
-  /// Rows whose values lack this text may be left out, as in store::shared_watches.
-  std::string containing{};
-  /// For a watcher who may go on elsewhere: events `progress`, a second apart for each slot that changes. Not through a
-  /// store_cache's shared feeds.
+  /// The prefix is a whole key, so its slot is that one.
+  bool is_key = false;
+  /// For a watcher who may go on elsewhere: events `progress`, a second apart for each slot that changes.
   bool wants_progress = false;
 };
 struct watch_close {

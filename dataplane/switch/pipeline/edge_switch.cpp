@@ -172,7 +172,7 @@ void edge_switch::execute(command& order) noexcept {
     void operator()(set_secrets& it) const noexcept { self.tables_.set(it); }
     void operator()(set_detours& it) const noexcept { self.tunnels_.set_detours(it.ways); }
     void operator()(refuse& it) const noexcept { self.slow_.execute(it); }
-    void operator()(remove_flow& it) const noexcept { self.flows_.execute(it); }
+    void operator()(remove_flow& it) const noexcept { self.flows_.lifetimes().execute(it); }
     void operator()(disown_flow& it) const noexcept { self.flows_.execute(it); }
     void operator()(list_flows& it) const noexcept { self.upkeep_.execute(it); }
     void operator()(list_paths& it) const noexcept { self.upkeep_.execute(it); }

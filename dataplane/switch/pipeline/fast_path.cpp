@@ -89,7 +89,7 @@ template <class Ip, class Send>
     return false;
   if (path != nullptr)
     cache_.count_on_path(entry, where, ip_bytes);
-  cache_.touch(entry.flow, ip_bytes, tcp_flags, step.way);
+  cache_.lifetimes().touch(entry.flow, ip_bytes, tcp_flags, step.way);
   return true;
 }
 
@@ -219,7 +219,7 @@ bool fast_path::forward_miss(const simple_arrival& in, classifier_answer answer)
                          tables_.rules_at(in.frame.in_port)->outcome(answer.matched).action != passes))
     return false;
   const auto* routes = tables_.eids().of_tenant(in.port.where.tenant());
-  return routes != nullptr && pass(in, *routes);
+  return routes != nullptr && tables_.coverage().covers(in.port.where.tenant(), tuple_of(in.ip)) && pass(in, *routes);
 }
 
 /// The same for all packets of the burst that a rule lets pass, as far as they come by one port, where nothing has an
@@ -230,7 +230,7 @@ std::size_t fast_path::forward_misses(const burst& packets, std::size_t from) no
   const auto in_port = packets.simple[from]->in_port;
   const auto& port = ports_.v4(in_port);
   const auto* routes = tables_.eids().of_tenant(port.where.tenant());
-  if (routes == nullptr || !passes_without_entry(port))
+  if (routes == nullptr || !passes_without_entry(port) || !tables_.coverage().is_whole())
     return from;
   for (; (from = follow_way_misses(packets, from, *routes)) < packets.count; ++from) {
     const auto* frame = packets.simple[from];

@@ -16,35 +16,11 @@ port_id port_of(const flow_entry& entry, const path_program& path) noexcept {
   return left.vlan != 0 ? left.out_arm : no_port;
 }
 
-/// A flow of no service has no cookie of the agent's. There it keeps, in one half for each direction, the mark of the
-/// rule that it was let past, or 0.
-std::uint64_t half_of(direction way) noexcept {
-  return std::uint64_t{0xffff'ffff} << (way == direction::forward ? 0 : 32);
-}
-
-/// The same in both halves, and not 0.
-std::uint64_t mark_of(const rule_outcome& rule) noexcept {
-  const auto mark = ((rule.cookie + rule.action + 1) * 0x9e37'79b9'7f4a'7c15u) >> 32 | 1;
-  return mark << 32 | mark;
-}
-
 } // namespace
 
 flow_cache::flow_cache(switch_context& context, const forwarding_tables& tables, flow_file& file, std::uint64_t now_ns)
-    : context_{context}, tables_{tables}, flows_{context.config, context.counted, file} {
+    : context_{context}, tables_{tables}, lifetimes_{context, tables, file, now_ns} {
   displaced_.reserve(context.config.holds);
-  const auto [taken, left_out] = flows_.restore(now_ns, [&](std::uint32_t id) { return tables.paths().find(id); });
-  context.counted.flows_restored.add(taken);
-  context.counted.flows_forgotten.add(left_out);
-  context.counted.flows_now.set(flows_.size());
-}
-
-void flow_cache::set_routes(flow& of, const std::array<const eid_route*, 2>& routes) const noexcept {
-  of.routes = routes;
-  of.ends = ends_of(routes);
-  of.eid_generation = tables_.eid_generation();
-  if (std::ranges::any_of(routes, [](const auto* end) { return end != nullptr && end->attached != no_port; }))
-    of.tcp_state |= flow::one_way;
 }
 
 void flow_cache::follow_eids(std::uint32_t index, direction way,
@@ -52,7 +28,7 @@ void flow_cache::follow_eids(std::uint32_t index, direction way,
   auto& of = flows_[index];
   const auto forward = way == direction::forward ? routes : std::array{routes[1], routes[0]};
   if ((of.what == flow::kind::on_path || of.what == flow::kind::by_eid) && ends_of(forward) == of.ends)
-    set_routes(of, chosen_for(flows_.about(index).forward, forward));
+    tables_.set_routes(of, flows_.about(index), chosen_for(flows_.about(index).forward, forward));
 }
 
 bool flow_cache::is_current(flow_table::entry entry, const arrival& in) noexcept {
@@ -81,36 +57,6 @@ bool flow_cache::has_its_path(std::uint32_t index) const noexcept {
   return slot.what == path_table::state::known && slot.id == flows_.about(index).path;
 }
 
-/// Ends and begins of a TCP connection.
-void flow_cache::follow_connection(std::uint32_t index, std::uint8_t tcp_flags, direction way) noexcept {
-  if (context_.config.projection == flow_projection::three_tuple) // other connections of the flow go on
-    return;
-  flows_.offloaded().follow_connection(index);
-  auto& used = flows_[index];
-  const bool was_closed = used.is_closed();
-  const auto assumed = assumed_tcp_state(used.eid_generation == tables_.eid_generation() ? used.routes[1] : nullptr);
-  const auto one_way = static_cast<std::uint8_t>(used.tcp_state & flow::one_way);
-  if ((tcp_flags & tcp_flag::rst) != 0) // where it is a reply, replies are seen and need not be assumed
-    used.tcp_state = static_cast<std::uint8_t>((used.tcp_state & flow::both_closed) | flow::sent_rst |
-                                               (way == direction::forward ? assumed : 0));
-  else if ((tcp_flags & tcp_flag::fin) != 0)
-    used.tcp_state |= static_cast<std::uint8_t>(flow::sent_fin << static_cast<unsigned>(way));
-  else if (may_begin_connection(ip_protocol::tcp, tcp_flags) && !used.is_established())
-    used.tcp_state = assumed; // the tuple may be used again (RFC 9293 section 3.6.1)
-  used.tcp_state |= one_way;
-  flows_.review_load(index);
-  if (used.is_closed() == was_closed)
-    return;
-  if (was_closed) {
-    (void)flows_.wake(index, context_.now_ns);
-    return;
-  }
-  if ((used.tcp_state & flow::sent_rst) == 0) // the second FIN, which the other end has yet to acknowledge
-    used.tcp_state &= static_cast<std::uint8_t>(~(flow::sent_ack << static_cast<unsigned>(opposite(way))));
-  flows_.let_go(index);
-  flows_.schedule(index, context_.now_ns + to_ns(context_.config.closed_linger));
-}
-
 void flow_cache::plan(std::uint32_t tenant, const five_tuple& forward, const path_program& path,
                       flow_plan& out) const noexcept {
   out.routes = tables_.routes_of(tenant, forward);
@@ -131,15 +77,15 @@ std::uint32_t flow_cache::install(const install_flow& order, std::uint32_t path_
   else if (asked != none)
     flows_.remove(asked);
   if (index == none) {
-    index = first_entry ? asked : make_flow(flow::kind::on_path, order.tenant, order.forward);
+    index = first_entry ? asked : lifetimes_.make_flow(flow::kind::on_path, order.tenant, order.forward);
     if (index == none) {
-      tell_not_begun(order);
+      lifetimes_.tell_not_begun(order);
       return none;
     }
     flows_.about(index).idle_ns = to_ns(context_.config.idle_timeout);
     if (!flows_.name_connection(index, planned.name)) {
       flows_.remove(index);
-      tell_not_begun(order);
+      lifetimes_.tell_not_begun(order);
       return none;
     }
   }
@@ -186,7 +132,7 @@ std::uint32_t flow_cache::install(const install_flow& order, std::uint32_t path_
   identity.forward = order.forward;
   identity.path = order.path;
   if (!program(index, planned, first_entry)) {
-    end_flow(index, removal::evicted);
+    lifetimes_.end_flow(index, removal::evicted);
     return none;
   }
   flows_.end_wait(index);
@@ -238,7 +184,7 @@ flow_table::entry flow_cache::admit(const arrival& in, bool is_just_decided) noe
   if (step.way == direction::reverse || (identity.owner && is_just_decided) ||
       (context_.agent.has_room_to_spare() &&
        context_.agent.emit(flow_listed{identity.tenant, identity.forward, identity.path, roamed::entered}))) {
-    evict_for(0, 1, identity.origin, index);
+    lifetimes_.evict_for(0, 1, identity.origin, index);
     (void)flows_.add_entry(index, in.where, step);
   }
   return {index, step};
@@ -255,7 +201,7 @@ bool flow_cache::end_if_superseded(std::uint32_t index, const arrival& in) noexc
   const auto* source = tables_.attached_source(in);
   if (source == nullptr || !source->is_shared)
     return false;
-  end_flow(index, removal::closed);
+  lifetimes_.end_flow(index, removal::closed);
   return true;
 }
 
@@ -273,7 +219,7 @@ bool flow_cache::needs_row(const arrival& in, std::uint32_t path) noexcept {
   const bool is_from_here = routes[1] != nullptr && routes[1]->entry_port() != no_port && !routes[1]->is_external;
   if (is_from_here || (flows_[known].what == flow::kind::on_path && flows_.about(known).path == path))
     return false;
-  end_flow(known, removal::commanded);
+  lifetimes_.end_flow(known, removal::commanded);
   return true;
 }
 
@@ -282,16 +228,10 @@ bool flow_cache::needs_row(const arrival& in, std::uint32_t path) noexcept {
 bool flow_cache::gives_way(std::uint32_t index, const install_flow& order) noexcept {
   const auto& identity = flows_.about(index);
   if ((order.hold == no_hold && !is_away(tables_.routes_of(identity.tenant, identity.forward))) ||
-      !tell_of_end(index, removal::commanded))
+      !lifetimes_.tell_of_end(index, removal::commanded))
     return false;
   flows_.disown(index);
   return true;
-}
-
-void flow_cache::tell_not_begun(const install_flow& order) noexcept {
-  if (order.owner && flows_.find_connection(order.tenant, order.forward) == none &&
-      !context_.agent.emit_at_once(never_begun(order)))
-    context_.counted.events_lost.add();
 }
 
 /// Enters what plan() says. Pending and refused flows give way. False when the table is full.
@@ -301,7 +241,7 @@ bool flow_cache::program(std::uint32_t index, const flow_plan& planned, std::opt
   const auto& slot = tables_.paths()[flow.path_slot];
   flow.path_generation = slot.generation;
   const auto former_ends = flow.ends;
-  set_routes(flow, planned.routes);
+  tables_.set_routes(flow, flows_.about(index), planned.routes);
   const bool is_just_decided = is_entered && flows_.about(index).owner;
   const bool is_newly_here = has_roamed_here(planned.routes) && flow.ends != former_ends && !is_just_decided;
   // An initiator that may send by other edges gets its entry from admit(), unless this one is known to have the row.
@@ -315,7 +255,7 @@ bool flow_cache::program(std::uint32_t index, const flow_plan& planned, std::opt
     flows_.clear_entries(index);
     is_entered.reset();
   }
-  evict_for(0, wanted.size() - (is_entered ? 1 : 0), flows_.about(index).origin, index);
+  lifetimes_.evict_for(0, wanted.size() - (is_entered ? 1 : 0), flows_.about(index).origin, index);
   for (std::size_t i = 0; i < wanted.size(); ++i) {
     const auto& [where, step] = wanted[i];
     if ((is_entered && wanted[i] == flow_entry{*is_entered, {}}) ||
@@ -340,13 +280,13 @@ bool flow_cache::program(std::uint32_t index, const flow_plan& planned, std::opt
 
 void flow_cache::program_again(std::uint32_t index) noexcept {
   if (!has_its_path(index))
-    return end_flow(index, removal::evicted);
+    return lifetimes_.end_flow(index, removal::evicted);
   context_.counted.flows_resteered.add();
   flows_.clear_entries(index, true);
   plan(flows_.about(index).tenant, flows_.about(index).forward, tables_.paths()[flows_[index].path_slot].program,
        plan_);
   if (!program(index, plan_))
-    end_flow(index, removal::evicted);
+    lifetimes_.end_flow(index, removal::evicted);
 }
 
 std::uint32_t flow_cache::take_displaced() noexcept {
@@ -386,7 +326,7 @@ bool flow_cache::revive(const arrival& in) noexcept {
       return false;
     const auto& [forward, tenant] = std::tie(flows_.about(index).forward, flows_.about(index).tenant);
     flow.rules_generation = 0; // the rules that let it pass may have been others
-    set_routes(flow, tables_.routes_of(tenant, forward));
+    tables_.set_routes(flow, flows_.about(index), tables_.routes_of(tenant, forward));
     const auto way = forward == context_.flow_of(in.parsed) ? direction::forward : direction::reverse;
     if (!tables_.is_judged_by_packet(in) && !flows_.add_entry(index, in.where, {way, 0}))
       return false;
@@ -399,161 +339,10 @@ bool flow_cache::revive(const arrival& in) noexcept {
   return true;
 }
 
-void flow_cache::install_by_eid(arrival& in, const eid_route* route,
-                                const std::optional<rule_outcome>& despite) noexcept {
-  const auto index = flow_by_eid(in, route);
-  if (index == none)
-    return;
-  auto& identity = flows_.about(index);
-  const auto way = identity.forward == context_.flow_of(in.parsed) ? direction::forward : direction::reverse;
-  in.is_reply = way == direction::reverse;
-  touch(index, in.parsed.ip_total_length, in.parsed.tcp_flags, way);
-  const auto exemptions = (identity.cookie & ~half_of(way)) | (despite ? mark_of(*despite) & half_of(way) : 0);
-  if (std::exchange(identity.cookie, exemptions) != exemptions)
-    flows_.save(index);
-  // A flow that was asked about may pass whatever its later packets are.
-  const bool was_asked = despite && despite->action == static_cast<std::uint32_t>(rule_action::decide);
-  if (!was_asked && tables_.is_judged_by_packet(in))
-    return;
-  (void)flows_.add_entry(index, in.where, {way, 0});
-  if (in.frame.is_traced()) [[unlikely]]
-    context_.trace.installed(in.frame, entry_kind::by_eid);
-}
-
-/// The flow of a packet of no service, found or made. `none` when its connection is on a path, or there is no room.
-std::uint32_t flow_cache::flow_by_eid(const arrival& in, const eid_route* route) noexcept {
-  const auto tenant = in.where.tenant();
-  const auto tuple = context_.flow_of(in.parsed);
-  if (const auto known = flows_.find_connection(tenant, tuple); known != none) {
-    auto& flow = flows_[known];
-    const auto& forward = flows_.about(known).forward;
-    if (flow.what == flow::kind::by_eid) {
-      const bool has_old_rules = flow.rules_generation != tables_.rules_generation();
-      if (flow.ends == ends_of(tables_.routes_of(tenant, forward)) &&
-          !(has_old_rules && may_begin_connection(tuple.protocol, in.parsed.tcp_flags))) {
-        if (has_old_rules) // the other direction is to be checked again as well
-          flows_.clear_entries(known);
-        flow.rules_generation = tables_.rules_generation();
-        return known;
-      }
-      flows_.remove(known);
-    } else if (flow.what == flow::kind::on_path && in.where.is_plain_overlay() && forward == tuple &&
-               rewrites(tables_.paths()[flow.path_slot].program)) {
-      // The initiator's edge lets it pass now. Replies to its own address would go into a function that rewrites, and
-      // end there. On other paths they still arrive, and a packet that is merely late must not get them past their
-      // chain. Also of a flow that began here: its initiator has roamed away.
-      end_flow(known, removal::commanded);
-    } else
-      return none;
-  }
-  const auto index = make_flow(flow::kind::by_eid, tenant, tuple);
-  if (index == none)
-    return none;
-  flows_[index].rules_generation = tables_.rules_generation();
-  set_routes(flows_[index], chosen_for(tuple, {route, tables_.eids().lookup(tenant, tuple.source)}));
-  flows_.about(index).idle_ns = to_ns(context_.config.idle_timeout);
-  flows_.schedule(index);
-  if (!flows_.name_connection(index)) {
-    flows_.remove(index);
-    return none;
-  }
-  flows_.save(index);
-  return index;
-}
-
-bool flow_cache::was_exempted(const arrival& in, const rule_outcome& rule) const noexcept {
-  const auto index = connection_of(in);
-  if (index == none || flows_[index].what != flow::kind::by_eid)
-    return false;
-  const auto& identity = flows_.about(index);
-  const auto way = identity.forward == context_.flow_of(in.parsed) ? direction::forward : direction::reverse;
-  return ((identity.cookie ^ mark_of(rule)) & half_of(way)) == 0;
-}
-
-bool flow_cache::has_passed(const arrival& in, const rule_outcome& rule) const noexcept {
-  const auto index = connection_of(in);
-  return index != none && flows_[index].what == flow::kind::by_eid &&
-         (flows_[index].rules_generation == tables_.rules_generation() ||
-          (!may_begin_connection(in.parsed.tuple.protocol, in.parsed.tcp_flags) && was_exempted(in, rule)));
-}
-
 bool flow_cache::is_reply_on_path(const arrival& in) const noexcept {
   const auto index = connection_of(in);
   return index != none && flows_[index].what == flow::kind::on_path &&
          flows_.about(index).forward != context_.flow_of(in.parsed);
-}
-
-std::uint32_t flow_cache::make_flow(flow::kind what, std::uint32_t tenant, const five_tuple& forward,
-                                    flow_origin from) noexcept {
-  evict_for(1, 1, from);
-  return flows_.create(what, tenant, forward, from, context_.now_ns);
-}
-
-/// Makes room for so many flows and entries of a source, if the configuration says so and as far as there are victims.
-void flow_cache::evict_for(std::size_t flows, std::size_t entries, flow_origin from, std::uint32_t spared) noexcept {
-  // A victim may have no entries, so its end is no sure step ahead.
-  for (std::size_t ended = 0; flows_.free_flows() < flows || flows_.free_entries() < entries; ++ended) {
-    const bool only_unused = context_.config.when_full == switch_config::eviction::refuse;
-    const auto victim =
-        ended < max_flow_entries ? flows_.find_victim(from, spared, only_unused, context_.now_ns) : none;
-    if (victim == none)
-      return;
-    // It may have had packets since it was let go: after a long silence, or after a RST that both ends ignored.
-    if ((flows_.wake(victim, context_.now_ns) && only_unused) || flows_.is_kept(victim))
-      continue;
-    const bool is_told = flows_.about(victim).owner || flows_.about(victim).role >= tuple_role::translated;
-    if (is_told && !context_.agent.can_emit()) // it would end, and keep its place until that is told
-      return;
-    end_flow(victim, removal::evicted);
-  }
-}
-
-void flow_cache::refuse_flow(const flow_key& key, drop_reason reason) noexcept {
-  const auto index = make_flow(flow::kind::refused, key.where.tenant(), key.tuple);
-  if (index == none)
-    return;
-  auto& refused = flows_.about(index);
-  refused.refusal = reason;
-  refused.idle_ns = to_ns(context_.config.refusal_linger);
-  if (flows_.add_entry(index, key.where, {}))
-    flows_.schedule(index);
-  else
-    flows_.remove(index);
-}
-
-/// False when there is no room.
-bool flow_cache::tell_of_end(std::uint32_t index, removal why) noexcept {
-  flows_.offloaded().collect_flow(index);
-  const auto& identity = flows_.about(index);
-  return context_.agent.emit(flow_removed{identity.tenant, identity.forward, identity.cookie, flows_[index].packets,
-                                          flows_[index].bytes, why, identity.path});
-}
-
-void flow_cache::end_flow(std::uint32_t index, removal why) noexcept {
-  const auto& flow = flows_[index];
-  auto& identity = flows_.about(index);
-  const auto is_translated = [&] { return identity.role >= tuple_role::translated; };
-  if (is_translated() && context_.agent.emit(flow_translated{identity.tenant, identity.forward, identity.path}))
-    identity.role = tuple_role::unseen;
-  if (is_translated() || (identity.owner && !tell_of_end(index, why))) {
-    context_.counted.events_lost.add();
-    flows_.clear_entries(index);
-    identity.ends_as = why;
-    identity.idle_ns = 0;
-    flows_.schedule(index);
-    return;
-  }
-  if (flow.what == flow::kind::on_path || flow.what == flow::kind::by_eid)
-    context_.counted.flows_removed[static_cast<std::size_t>(why)].add();
-  record_end(context_, flows_, index, why);
-  flows_.remove(index);
-}
-
-void flow_cache::execute(const remove_flow& order) noexcept {
-  const auto index = flows_.find_connection(order.tenant, project(context_.config.projection, order.tuple));
-  if (index == none)
-    return context_.counted.commands_refused.add();
-  end_flow(index, removal::commanded);
 }
 
 /// Where there is no room to tell, it stays owned, and is asked about again.
@@ -562,7 +351,7 @@ void flow_cache::execute(const disown_flow& order) noexcept {
   if (index == none || !flows_.about(index).owner)
     return;
   const auto routes = tables_.routes_of(order.tenant, flows_.about(index).forward);
-  if ((!is_away(routes) && !has_shared_anchor(routes)) || !tell_of_end(index, removal::commanded))
+  if ((!is_away(routes) && !has_shared_anchor(routes)) || !lifetimes_.tell_of_end(index, removal::commanded))
     return;
   flows_.disown(index);
   if (has_shared_anchor(routes)) { // if the initiator still sends by this edge, its next packet takes the row back

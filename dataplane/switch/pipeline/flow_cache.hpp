@@ -1,11 +1,14 @@
 #pragma once
-// The life of flows in the exact-match table: they are installed, kept current, counted, evicted and ended here.
+// The entries of flows on paths: they are installed here, and kept current as paths and mappings change. Its two parts
+// have the beginning and end of every flow (flow_lifetimes.hpp), and flows of no service (passing_flows.hpp).
 //
 // It handles no packet. Where a flow takes the place of a pending one, that one's hold is left for take_displaced().
 // Threading: one thread, the lcore. Only the constructor allocates.
 
+#include "dataplane/switch/pipeline/flow_lifetimes.hpp"
 #include "dataplane/switch/pipeline/flow_meter.hpp"
 #include "dataplane/switch/pipeline/forwarding_tables.hpp"
+#include "dataplane/switch/pipeline/passing_flows.hpp"
 #include "dataplane/switch/pipeline/switch_context.hpp"
 #include "dataplane/switch/tables/flow_table.hpp"
 
@@ -27,13 +30,14 @@ public:
   /// Takes over the flows in `file`. All three outlive the cache.
   flow_cache(switch_context& context, const forwarding_tables& tables, flow_file& file, std::uint64_t now_ns);
 
-  [[nodiscard]] flow_table& table() noexcept { return flows_; }
-  [[nodiscard]] const flow_table& table() const noexcept { return flows_; }
+  [[nodiscard]] flow_lifetimes& lifetimes() noexcept { return lifetimes_; }
+  [[nodiscard]] passing_flows& passing() noexcept { return passing_; }
+  [[nodiscard]] const passing_flows& passing() const noexcept { return passing_; }
+  [[nodiscard]] flow_table& table() noexcept { return lifetimes_.table(); }
+  [[nodiscard]] const flow_table& table() const noexcept { return lifetimes_.table(); }
   [[nodiscard]] flow_key key_of(const arrival& in) const noexcept { return {in.where, context_.flow_of(in.parsed)}; }
   /// The flow of the packet's connection, in either direction, or `none`.
-  [[nodiscard]] std::uint32_t connection_of(const arrival& in) const noexcept {
-    return flows_.find_connection(in.where.tenant(), context_.flow_of(in.parsed));
-  }
+  [[nodiscard]] std::uint32_t connection_of(const arrival& in) const noexcept { return lifetimes_.connection_of(in); }
 
   /// Whether the flow's entries say what they should now.
   [[nodiscard]] bool is_fresh(std::uint32_t index) const noexcept;
@@ -44,8 +48,6 @@ public:
   [[nodiscard]] bool is_current(flow_table::entry entry, const arrival& in) noexcept;
   /// False when the flow's path was removed: its slot may be another's by now.
   [[nodiscard]] bool has_its_path(std::uint32_t index) const noexcept;
-  /// Counts a packet of the flow, and follows its TCP connection.
-  void touch(std::uint32_t index, std::uint32_t ip_bytes, std::uint8_t tcp_flags, direction way) noexcept;
   /// Counts a packet that takes `entry` at `where` for its path, and in its flow's tally if it is metered here.
   /// REQUIRES: the flow is fresh, and on a path.
   void count_on_path(flow_table::entry entry, place where, std::uint32_t ip_bytes) noexcept;
@@ -75,50 +77,24 @@ public:
   /// The next hold whose pending flow gave way to an installed one, or `none`. The caller releases it.
   [[nodiscard]] std::uint32_t take_displaced() noexcept;
 
-  /// Gives a packet of no service an entry, if there is room. @param route to its destination.
-  /// @param despite the rule that it matches, if any.
-  void install_by_eid(arrival& in, const eid_route* route, const std::optional<rule_outcome>& despite) noexcept;
-  /// Whether earlier packets of this TCP connection and direction were let past the same service, as they are when it
-  /// says `on_store_loss: pass`. They go on so when other rules change: a stateful function would not know them.
-  [[nodiscard]] bool was_exempted(const arrival& in, const rule_outcome& rule) const noexcept;
-  /// The same, or an edge has let the connection pass since the rules last changed. Nothing is published of it, and its
-  /// replies have to pass as well.
-  [[nodiscard]] bool has_passed(const arrival& in, const rule_outcome& rule) const noexcept;
-
   /// Whether its connection is on a path here, and it goes to the initiator.
   [[nodiscard]] bool is_reply_on_path(const arrival& in) const noexcept;
 
-  /// A flow without entries; `none` when there is no room.
-  [[nodiscard]] std::uint32_t make_flow(flow::kind what, std::uint32_t tenant, const five_tuple& forward,
-                                        flow_origin from) noexcept;
-  [[nodiscard]] std::uint32_t make_flow(flow::kind what, std::uint32_t tenant, const five_tuple& forward) noexcept {
-    return make_flow(what, tenant, forward, flows_.origin_of(no_port, tenant, forward.source));
-  }
-  /// Has packets of `key` dropped without a question for `refusal_linger`. Without room they are asked about again.
-  void refuse_flow(const flow_key& key, drop_reason reason) noexcept;
-  /// Ends the flow, and tells the agent if it owns it. While there is no room to tell, the flow stays without entries
-  /// and it is tried again every tick: an end that is never told would leave its record in the store.
-  void end_flow(std::uint32_t index, removal why) noexcept;
-  /// Tells the agent of an owned flow that could not begin: its row is in the store, and would stay there.
-  void tell_not_begun(const install_flow& order) noexcept;
-  void execute(const remove_flow& order) noexcept;
   void execute(const disown_flow& order) noexcept;
 
 private:
-  void set_routes(flow& of, const std::array<const eid_route*, 2>& routes) const noexcept;
-  void follow_connection(std::uint32_t index, std::uint8_t tcp_flags, direction way) noexcept;
   [[nodiscard]] bool program(std::uint32_t index, const flow_plan& planned,
                              std::optional<place> is_entered = std::nullopt) noexcept;
   [[nodiscard]] bool gives_way(std::uint32_t index, const install_flow& order) noexcept;
-  [[nodiscard]] std::uint32_t flow_by_eid(const arrival& in, const eid_route* route) noexcept;
-  void evict_for(std::size_t flows, std::size_t entries, flow_origin from, std::uint32_t spared = none) noexcept;
-  [[nodiscard]] bool tell_of_end(std::uint32_t index, removal why) noexcept;
   void tell_of_roamed_flow(std::uint32_t index) noexcept;
   void outdate(std::uint32_t index) noexcept;
 
   switch_context& context_;
   const forwarding_tables& tables_;
-  flow_table flows_;
+  flow_lifetimes lifetimes_;
+  /// Its table. Inline functions go to that directly, which saves every packet a load.
+  flow_table& flows_{lifetimes_.table()};
+  passing_flows passing_{context_, tables_, lifetimes_};
   /// Has room for all holds.
   std::vector<std::uint32_t> displaced_;
   /// For a flow that nobody ordered.
@@ -128,9 +104,9 @@ private:
 // Every packet of a known flow runs these, and a call would cost as much as their work.
 
 inline bool flow_cache::is_fresh(std::uint32_t index) const noexcept {
-  const auto& known = flows_[index];
+  const auto& known = table()[index];
   switch (known.what) {
-  case flow::kind::refused: return context_.now_ns - known.last_used_ns < flows_.about(index).idle_ns;
+  case flow::kind::refused: return context_.now_ns - known.last_used_ns < table().about(index).idle_ns;
   case flow::kind::on_path:
     return known.path_generation == tables_.paths()[known.path_slot].generation &&
            known.eid_generation == tables_.eid_generation();
@@ -142,24 +118,12 @@ inline bool flow_cache::is_fresh(std::uint32_t index) const noexcept {
   return true;
 }
 
-inline void flow_cache::touch(std::uint32_t index, std::uint32_t ip_bytes, std::uint8_t tcp_flags,
-                              direction way) noexcept {
-  auto& used = flows_[index];
-  used.last_used_ns = context_.now_ns;
-  ++used.packets;
-  used.bytes += ip_bytes;
-  if ((tcp_flags & tcp_flag::ack) != 0)
-    used.tcp_state |= static_cast<std::uint8_t>(flow::sent_ack << static_cast<unsigned>(way));
-  if ((tcp_flags & (tcp_flag::syn | tcp_flag::fin | tcp_flag::rst)) != 0) [[unlikely]]
-    follow_connection(index, tcp_flags, way);
-}
-
 inline void flow_cache::count_on_path(flow_table::entry entry, place where, std::uint32_t ip_bytes) noexcept {
-  const auto& used = flows_[entry.flow];
+  const auto& used = table()[entry.flow];
   const auto& path = tables_.paths()[used.path_slot];
   count_step(context_.counted.paths[path.account], where, entry.step, {1, ip_bytes});
   if (is_metered(path.program, where, entry.step, used.routes[1]))
-    flows_.tally(entry.flow).add(entry.step.way, 1, ip_bytes);
+    table().tally(entry.flow).add(entry.step.way, 1, ip_bytes);
 }
 
 } // namespace glocal::dataplane

@@ -64,7 +64,7 @@ void flow_installer::execute(const install_flow& order, std::uint32_t slot, cons
     context_.counted.commands_refused.add();
     if (asked != none)
       cache_.table().remove(asked);
-    cache_.tell_not_begun(order);
+    cache_.lifetimes().tell_not_begun(order);
   }
   if (hold != none && !waits_for_path) {
     if (flow != none) {

@@ -123,7 +123,7 @@ bool flow_upkeep::revalidate(std::uint32_t index) noexcept {
     return is_stale;
   if (flow.what == flow::kind::pending)
     punts_.drop_held(flow.hold, drop_reason::unknown_port);
-  cache_.end_flow(index, removal::evicted);
+  cache_.lifetimes().end_flow(index, removal::evicted);
   return true;
 }
 
@@ -161,9 +161,9 @@ void flow_upkeep::end_due_flows() noexcept {
     const bool is_needed = identity.owner || identity.is_restored || identity.account_here != flow::no_account;
     const auto patience = is_closing ? linger : is_needed ? flows_.longest_silence(flow, identity) : identity.idle_ns;
     if (silence >= patience)
-      return cache_.end_flow(index, is_closing ? removal::closed : identity.ends_as);
+      return cache_.lifetimes().end_flow(index, is_closing ? removal::closed : identity.ends_as);
     if (is_over)
-      return cache_.end_flow(index, removal::hard);
+      return cache_.lifetimes().end_flow(index, removal::hard);
     if (silence >= flows_.evictable_after(identity))
       flows_.lay_dormant(index, context_.now_ns, flow.last_used_ns + patience);
     else {

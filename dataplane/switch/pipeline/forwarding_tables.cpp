@@ -100,7 +100,17 @@ void forwarding_tables::set(set_classifier& order) noexcept {
 
 void forwarding_tables::set(set_mappings& order) noexcept {
   eids_.swap(order.table);
+  std::swap(coverage_, order.coverage);
   ++eid_generation_;
+}
+
+void forwarding_tables::set_routes(flow& of, const flow_identity& identity,
+                                   const std::array<const eid_route*, 2>& routes) const noexcept {
+  of.routes = routes;
+  of.ends = ends_of(routes);
+  of.eid_generation = coverage_.covers(identity.tenant, identity.forward) ? eid_generation_ : eid_generation_ - 1;
+  if (std::ranges::any_of(routes, [](const auto* end) { return end != nullptr && end->attached != no_port; }))
+    of.tcp_state |= flow::one_way;
 }
 
 void forwarding_tables::learn_tags(std::uint32_t slot) noexcept {
@@ -153,6 +163,12 @@ bool forwarding_tables::may_be_stray_reply(const arrival& in) const noexcept {
     return false;
   const auto* internet = eids_->lookup(in.where.tenant(), ip_address{.family = source.family});
   return is_border(in.where.port()) || (internet != nullptr && internet->entry_port() == in.where.port());
+}
+
+bool forwarding_tables::is_surely_spoofed(const arrival& in) const noexcept {
+  const auto* port = in.where.is_port() ? ports_.find(in.where.port()) : nullptr;
+  return port != nullptr && port->kind == port_kind::attachment && !port->is_border && !is_source_attached(in) &&
+         !may_be_stray_reply(in);
 }
 
 std::uint8_t forwarding_tables::subscriber_length(const arrival& in) const noexcept {

@@ -5,6 +5,7 @@
 // Threading: one thread, the lcore. Only the constructor allocates.
 
 #include "dataplane/switch/pipeline/arrival.hpp"
+#include "dataplane/switch/tables/flow.hpp"
 #include "dataplane/switch/tables/path_table.hpp"
 #include "dataplane/switch/tables/port_table.hpp"
 #include "dataplane/switch/tables/switch_config.hpp"
@@ -40,6 +41,7 @@ public:
   /// For the slots of paths that are pending or refused.
   [[nodiscard]] path_table& paths() noexcept { return paths_; }
   [[nodiscard]] const eid_table& eids() const noexcept { return *eids_; }
+  [[nodiscard]] const eid_coverage& coverage() const noexcept { return coverage_; }
   [[nodiscard]] const eid_table& known_rlocs() const noexcept { return *known_rlocs_; }
   [[nodiscard]] bool is_edge(const ip_address& rloc) const noexcept {
     const auto* known = known_rlocs_->lookup(0, rloc);
@@ -66,6 +68,10 @@ public:
                                                           const five_tuple& forward) const noexcept {
     return chosen_for(forward, {eids_->lookup(tenant, forward.destination), eids_->lookup(tenant, forward.source)});
   }
+  /// Gives a flow the routes to its ends. While one of them is not covered it stays out of date, so that its next
+  /// packet waits for a lookup.
+  void set_routes(flow& of, const flow_identity& identity,
+                  const std::array<const eid_route*, 2>& routes) const noexcept;
   /// Whether hosts of `source`, which may be null, may send by this port.
   [[nodiscard]] bool may_enter(const eid_route* source, port_id port) const noexcept {
     return source != nullptr && port != no_port &&
@@ -76,6 +82,9 @@ public:
   [[nodiscard]] bool is_source_attached(const arrival& in) const noexcept { return attached_source(in) != nullptr; }
   /// Whether it came from the Internet, with a source that may be another network's although it is routed elsewhere.
   [[nodiscard]] bool may_be_stray_reply(const arrival& in) const noexcept;
+  /// Whether it came by an attachment that its source may not send by, whatever rows are not cached: an edge has those
+  /// of its own hosts.
+  [[nodiscard]] bool is_surely_spoofed(const arrival& in) const noexcept;
   /// Of the packet's source, the length of the prefix that is one subscriber's by a set's label; 0 if there is none.
   [[nodiscard]] std::uint8_t subscriber_length(const arrival& in) const noexcept;
   /// Where a packet is that came in by `port` with a tag. What a function gives back with the tag of a path is on that
@@ -122,6 +131,7 @@ private:
   /// No slot from this one on has a path that `is_restored`.
   std::uint32_t restored_paths_ = 0;
   std::shared_ptr<const eid_table> eids_, known_rlocs_;
+  eid_coverage coverage_;
   overlay_secrets secrets_;
   std::uint32_t eid_generation_ = 0, rules_generation_ = 0;
   const bool needs_rules_;

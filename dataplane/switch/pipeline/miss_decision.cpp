@@ -96,16 +96,16 @@ struct missed_packet {
     switch (static_cast<rule_action>(rule.action)) {
     case rule_action::drop: return drop(drop_reason::policy_drop);
     case rule_action::pass: return {.what = kind::pass};
-    case rule_action::reply: return unless(flows.has_passed(in, rule), packet_in_reason::reply_rule);
+    case rule_action::reply: return unless(flows.passing().has_passed(in, rule), packet_in_reason::reply_rule);
     case rule_action::possible_reply:
       // Should the other end begin a flow of a service, its path ends at the source's only edge, which so hears of it.
-      return unless((protocol == ip_protocol::tcp && may_begin) || flows.has_passed(in, rule) ||
-                        (!source.is_shared && flows.was_exempted(in, rule)),
+      return unless((protocol == ip_protocol::tcp && may_begin) || flows.passing().has_passed(in, rule) ||
+                        (!source.is_shared && flows.passing().was_exempted(in, rule)),
                     packet_in_reason::possible_reply);
     case rule_action::unread: return without_set();
     case rule_action::decide: break;
     }
-    return unless(!may_begin && flows.was_exempted(in, rule), packet_in_reason::rule);
+    return unless(!may_begin && flows.passing().was_exempted(in, rule), packet_in_reason::rule);
   }
 
   /// An error about a flow without an entry here is the first packet in its direction, as "port unreachable" mostly is.
@@ -131,7 +131,7 @@ struct missed_packet {
     if (tables.awaits_rules())
       return drop(drop_reason::no_rules_yet);
     const auto matched = tables.classify(in);
-    if (!matched || flows.has_passed(in, *matched))
+    if (!matched || flows.passing().has_passed(in, *matched))
       return {.what = kind::pass, .matched = matched};
     miss_verdict out{.what = kind::pass};
     if (is_on_a_path() &&

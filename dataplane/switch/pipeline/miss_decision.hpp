@@ -39,6 +39,14 @@ struct miss_verdict {
 /// Why a router forwards no such packet. Asked on a miss only, because what it refuses never gets an entry.
 [[nodiscard]] drop_verdict unforwardable(const parsed_packet& parsed) noexcept;
 
+/// Whether nothing can be decided of the packet before a lookup. @param entry what the table has for it.
+[[nodiscard]] inline bool lacks_mappings(const forwarding_tables& tables, const flow_cache& flows, const arrival& in,
+                                         flow_table::entry entry) noexcept {
+  return !tables.coverage().is_whole() && !(entry && flows.is_fresh(entry.flow)) && !unforwardable(in.parsed) &&
+         !tables.coverage().covers(in.where.tenant(), in.parsed.tuple);
+}
+
+/// REQUIRES: the packet lacks no mappings, or is surely spoofed.
 [[nodiscard]] miss_verdict decide_miss(const switch_config& config, const forwarding_tables& tables,
                                        const flow_cache& flows, const arrival& in, classifier_answer answer) noexcept;
 

@@ -19,7 +19,6 @@ void offload_upkeep::prepare_for(const command& order) noexcept {
   if (back_end_ == nullptr ||
       is_one_of<refuse, disown_flow, list_flows, list_paths, barrier, send_check, probe, stop_trace, list_usage>(order))
     return;
-  // An offload that takes long over each entry would go on for seconds with those of a border that has failed.
   const bool may_review = back_end_->traits().is_immediate;
   if (const auto* changed = std::get_if<set_path>(&order))
     prepare_for(changed->path);
@@ -28,15 +27,16 @@ void offload_upkeep::prepare_for(const command& order) noexcept {
     if (slot != none && (!removed->unless_used || cache_.table().flows_on(slot) == 0))
       back_end_->revoke(removed->id);
   } else if (is_one_of<set_classifier>(order)) {
-    needs_review_ = may_review;
+    needs_review_ = needs_review_ || may_review;
     if (!may_review) // flows on paths stay where they are
       back_end_->revoke(std::nullopt);
     back_end_->end_inherited(context_.now_ns + to_ns(handover));
   } else if (is_one_of<remove_flow>(order)) // nobody knows which inherited entries are that flow's
     back_end_->end_inherited(0);
   else {
-    needs_review_ = needs_review_ || (may_review && is_one_of<set_mappings, start_trace>(order));
-    if (!may_review || !is_one_of<set_mappings, start_trace>(order))
+    if (is_one_of<set_mappings>(order) || (may_review && is_one_of<start_trace>(order)))
+      needs_review_ = true;
+    else
       back_end_->revoke_all();
     // A new process is told of its ports, EIDs and secrets as news, so those leave inherited entries to the handover.
     if (const auto* added = std::get_if<add_port>(&order);
@@ -92,6 +92,7 @@ void offload_upkeep::begin_round() noexcept {
   offloaded_.set_time(context_.now_ns);
   back_end_->renew(context_.now_ns + to_ns(offloader::lease));
   to_visit_ = round_size_ = offloaded_.high_water();
+  misrouted_ = 0;
 }
 
 void offload_upkeep::visit_some() noexcept {
@@ -142,14 +143,20 @@ bool offload_upkeep::has_its_neighbour(const offloaded_exit& out) noexcept {
   return neighbour != nullptr && *neighbour == out.next_hop_mac;
 }
 
-/// Whether the entry is right by the mappings and rules of now. The entries of other offloads are revoked instead.
+/// Whether the entry is right by the mappings and rules of now. Of an offload that is not immediate, new rules have
+/// revoked those that they may concern.
 bool offload_upkeep::review(std::uint32_t index, const offloaded_step& step) noexcept {
+  const bool is_immediate = back_end_->traits().is_immediate;
   const bool has_new_eids = step.eid_generation != tables_.eid_generation();
-  const bool has_new_rules = step.rules_generation != tables_.rules_generation();
-  if ((!has_new_eids && !has_new_rules) || !back_end_->traits().is_immediate)
+  const bool has_new_rules = is_immediate && step.rules_generation != tables_.rules_generation();
+  if (!has_new_eids && !has_new_rules)
     return true;
-  if ((has_new_eids && !leaves_as_before(step)) ||
-      (has_new_rules && cache_.table()[step.flow].what == flow::kind::by_eid && !still_passes(step)))
+  if (has_new_eids && !leaves_as_before(step)) {
+    if (!is_immediate && ++misrouted_ == most_stopped_singly)
+      back_end_->revoke_all();
+    return false;
+  }
+  if (has_new_rules && cache_.table()[step.flow].what == flow::kind::by_eid && !still_passes(step))
     return false;
   offloaded_.confirm(index, tables_.eid_generation(), tables_.rules_generation());
   return true;

@@ -23,6 +23,9 @@ public:
   static constexpr std::chrono::seconds handover{2};
   /// Entries that are looked at between two bursts.
   static constexpr std::uint32_t visited_at_once = 256;
+  /// When mappings have made so many entries wrong, all are revoked, unless the offload is immediate: one that takes
+  /// long over each entry would go on for seconds with those of a border that has failed.
+  static constexpr std::uint32_t most_stopped_singly = 256;
 
   offload_upkeep(switch_context& context, const forwarding_tables& tables, flow_cache& flows, link_layer& link,
                  rewriter_arms& rewriters, offloader& maker)
@@ -67,6 +70,8 @@ private:
   /// Entries that are still to be visited in this round, of how many; and the last that was. A round that begins
   /// anew goes on from there, so that all have their turn however often that happens.
   std::uint32_t to_visit_ = 0, round_size_ = 0, last_visited_ = 0;
+  /// Entries of this round that mappings have made wrong.
+  std::uint32_t misrouted_ = 0;
   std::uint64_t due_ns_ = 0;
 };
 

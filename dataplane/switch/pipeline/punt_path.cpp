@@ -86,7 +86,8 @@ void punt_path::ask_agent(arrival& in, packet_in_reason reason, std::uint64_t ru
     return context_.drop(in.frame, drop_reason::table_share_full);
   if (const auto refused = refused_question(from, in.where.tenant(), of_modest))
     return context_.drop(in.frame, *refused);
-  const auto flow = cache_.make_flow(flow::kind::pending, in.where.tenant(), context_.flow_of(in.parsed), origin);
+  const auto flow =
+      cache_.lifetimes().make_flow(flow::kind::pending, in.where.tenant(), context_.flow_of(in.parsed), origin);
   if (flow == none)
     return context_.drop(in.frame, drop_reason::table_full);
   flows_.keep(flow, from);
@@ -113,6 +114,34 @@ void punt_path::ask_agent_for_path(arrival& in, std::uint32_t path) noexcept {
   paths_[slot].hold = hold;
   if (!raise(hold, in, 0))
     paths_.remove(slot);
+}
+
+void punt_path::ask_agent_for_mappings(arrival& in) noexcept {
+  const auto tenant = in.where.tenant();
+  const auto& ends = in.parsed.tuple;
+  const auto& missing = tables_.coverage().covers(tenant, ends.source) ? ends.destination : ends.source;
+  auto& asked = lookups_[hash_bytes(missing.octets.data(), missing.octets.size(), tenant) % lookups_.size()];
+  if (const auto hold = holds_.find(asked.hold); hold != none && asked.tenant == tenant && asked.address == missing)
+    return hold_behind(hold, in);
+
+  const auto from = in.where.is_plain_overlay() ? in.frame.in_port : in.where.port();
+  const bool of_modest = is_modest(flows_.origin_of(from, tenant, ends.source, subscriber_of(tables_, in)));
+  if (!may_begin_flow(of_modest))
+    return context_.drop(in.frame, drop_reason::overload);
+  const auto rate = token_rate::of(context_.config.lookups_of_others, to_ns(context_.config.packet_in_burst));
+  if (!of_modest && !lookups_of_others_.take(rate, context_.now_ns))
+    return context_.drop(in.frame, drop_reason::packet_in_policed);
+  if (const auto refused = refused_question(from, tenant, of_modest))
+    return context_.drop(in.frame, *refused);
+
+  const auto hold =
+      holds_.open({packet_in_reason::mapping_miss, none, from}, in.received_ns, context_.config.held_packets_per_path);
+  if (hold != none && from != no_port)
+    ++budgets_[from].holds;
+  if (!raise(hold, in, 0))
+    return;
+  asked = {tenant, missing, holds_.id(hold)};
+  context_.counted.mapping_misses.add();
 }
 
 /// Holds the packet as the first of `hold` and tells the agent. False when that can't be: the packet is dropped then
@@ -205,7 +234,7 @@ void punt_path::remove_subject(std::uint32_t hold) noexcept {
   const auto& subject = holds_.subject(hold);
   if (subject.reason == packet_in_reason::path_miss)
     paths_.remove(subject.index);
-  else
+  else if (subject.reason != packet_in_reason::mapping_miss)
     flows_.remove(subject.index);
 }
 

@@ -1,7 +1,7 @@
 #pragma once
 // Questions to the agent: packet-ins, the packets that are held until the answer, and the policing of who may ask.
 //
-// Invariant: at most one packet-in is outstanding per flow and per path.
+// Invariant: at most one packet-in is outstanding per flow and per path, and as a rule per address that is looked up.
 // Threading: one thread, the lcore. Only the constructor allocates.
 
 #include "dataplane/switch/pipeline/flow_cache.hpp"
@@ -10,10 +10,10 @@
 
 namespace glocal::dataplane {
 
-/// What a hold waits for: an answer for a pending flow, or for a pending path.
+/// What a hold waits for: an answer for a pending flow, for a pending path, or mappings.
 struct hold_subject {
   packet_in_reason reason = packet_in_reason::rule;
-  /// Flow index, or path slot when reason is path_miss.
+  /// Flow index, or path slot when reason is path_miss; `none` for mapping_miss.
   std::uint32_t index = none;
   /// Whose share it is of; `no_port` for none's.
   port_id port = no_port;
@@ -40,6 +40,7 @@ public:
   /// Each holds the packet or drops it.
   void ask_agent(arrival& in, packet_in_reason reason, std::uint64_t rule_cookie) noexcept;
   void ask_agent_for_path(arrival& in, std::uint32_t path) noexcept;
+  void ask_agent_for_mappings(arrival& in) noexcept;
   void hold_behind(std::uint32_t hold, arrival& in) noexcept;
 
   /// Tells of a source that is not attached at `port`, if it may roam there.
@@ -71,6 +72,13 @@ private:
     std::uint32_t holds = 0;
   };
 
+  /// An address that packets wait for.
+  struct lookup {
+    std::uint32_t tenant = 0;
+    ip_address address;
+    hold_id hold = no_hold;
+  };
+
   [[nodiscard]] bool raise(std::uint32_t hold, arrival& in, std::uint64_t rule_cookie) noexcept;
   [[nodiscard]] bool is_modest(flow_origin from) noexcept;
   [[nodiscard]] drop_verdict refused_question(port_id from, std::uint32_t tenant, bool of_modest = false) noexcept;
@@ -85,6 +93,9 @@ private:
   tenant_policers tenants_;
   /// By flow_origin::source.
   std::vector<token_bucket> sources_{2 * flow_shares::row};
+  /// By a hash. Of two addresses with one place, the earlier may be asked about again.
+  std::vector<lookup> lookups_{2 * context_.config.holds + 1};
+  token_bucket lookups_of_others_;
   std::size_t new_flows_left_ = SIZE_MAX;
 };
 

@@ -41,6 +41,12 @@ struct simulated_packet {
     if (in.parsed.ttl < tables.ports().v4(port->id).least_ttl)
       return drop_reason::ttl_expired;
     in.where = tables.place_at(*port, in.parsed.vlan);
+    if (lacks_mappings(tables, cache, in, cache.table().find(cache.key_of(in)))) {
+      if (tables.is_surely_spoofed(in))
+        return miss();
+      trace.asked(in.frame, packet_in_reason::mapping_miss, no_hold);
+      return {};
+    }
     const auto entry = current_entry();
     return entry ? hit(entry) : miss();
   }

@@ -16,6 +16,7 @@ drop_reason left_without_entry(packet_in_reason asked) noexcept {
   case packet_in_reason::vnf_miss: return reason_without_row(asked);
   case packet_in_reason::rewritten:
   case packet_in_reason::path_miss: return drop_reason::unknown_path;
+  case packet_in_reason::mapping_miss:
   case packet_in_reason::eid_miss: return drop_reason::no_route;
   case packet_in_reason::rule: break;
   }
@@ -26,6 +27,12 @@ drop_reason left_without_entry(packet_in_reason asked) noexcept {
 
 /// False on a miss. An entry that is out of date is brought up to date first.
 bool slow_path::follow_entry(arrival& in, flow_table::entry entry) noexcept {
+  if (lacks_mappings(tables_, cache_, in, entry)) [[unlikely]] {
+    if (tables_.is_surely_spoofed(in)) // it takes nothing from what its port may ask
+      return false;
+    punts_.ask_agent_for_mappings(in);
+    return true;
+  }
   if (entry && !cache_.is_current(entry, in)) {
     release_displaced();
     entry = flows_.find(cache_.key_of(in));
@@ -44,7 +51,7 @@ bool slow_path::follow_entry(arrival& in, flow_table::entry entry) noexcept {
     context_.drop(in.frame, flows_.about(entry.flow).refusal);
   else {
     in.is_reply = step.way == direction::reverse;
-    cache_.touch(entry.flow, in.parsed.ip_total_length, in.parsed.tcp_flags, step.way);
+    cache_.lifetimes().touch(entry.flow, in.parsed.ip_total_length, in.parsed.tcp_flags, step.way);
     const forwarding_query query{in.where, path != nullptr ? &path->program : nullptr, step,
                                  flow.routes[static_cast<std::size_t>(step.way)]};
     if (path != nullptr && !egress_.leaves_to_twin(in, query))
@@ -64,6 +71,7 @@ void slow_path::miss(arrival& in, classifier_answer answer) noexcept {
       return;
   }
   context_.counted.exact_misses.add();
+  context_.counted.mapping_hits.add(in.received_ns == context_.now_ns ? 1 : 0);
   auto verdict = decide_miss(context_.config, tables_, cache_, in, answer);
   if (verdict.what == miss_verdict::kind::admit) [[unlikely]] {
     if (!cache_.end_if_superseded(cache_.connection_of(in), in) && admit(in, false))
@@ -130,7 +138,7 @@ void slow_path::join_path(arrival& in) noexcept {
     context_.drop(in.frame, flow.error());
   else {
     in.is_reply = step->way == direction::reverse;
-    cache_.touch(*flow, in.parsed.ip_total_length, in.parsed.tcp_flags, step->way);
+    cache_.lifetimes().touch(*flow, in.parsed.ip_total_length, in.parsed.tcp_flags, step->way);
     if (in.frame.is_traced()) [[unlikely]]
       context_.trace.installed(in.frame, entry_kind::on_path);
     const forwarding_query query{in.where, &found.program, *step, tables_.route_of(in)};
@@ -149,7 +157,7 @@ void slow_path::pass(arrival& in, bool with_entry, const std::optional<rule_outc
   const auto* route = tables_.route_of(in);
   // What an attachment refuses takes no room in the table.
   if (with_entry && !resolve(tables_, {.where = in.where, .route = route}).is_drop(drop_reason::unmatched))
-    cache_.install_by_eid(in, route, despite);
+    cache_.passing().install(in, route, despite);
   egress_.forward_by_eid(in, route);
   offloader_.learn_if_syn(in);
 }
@@ -172,7 +180,7 @@ void slow_path::release(std::uint32_t hold, std::uint32_t flow) noexcept {
       continue;
     }
     context_.drop(in->frame, reason);
-    cache_.refuse_flow(cache_.key_of(*in), reason);
+    cache_.lifetimes().refuse_flow(cache_.key_of(*in), reason);
   }
   punts_.close(hold);
 }
@@ -192,10 +200,10 @@ void slow_path::execute(const refuse& order) noexcept {
       auto& slot = tables_.paths()[subject.index];
       slot.what = path_table::state::refused;
       slot.refused_until_ns = context_.now_ns + to_ns(context_.config.refusal_linger);
-    } else {
+    } else if (subject.reason != packet_in_reason::mapping_miss) {
       const auto key = flows_.key_of(subject.index);
       flows_.remove(subject.index);
-      cache_.refuse_flow(key, order.reason);
+      cache_.lifetimes().refuse_flow(key, order.reason);
     }
     return punts_.drop_held(hold, order.reason);
   }

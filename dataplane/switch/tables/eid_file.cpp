@@ -15,8 +15,9 @@
 namespace glocal::dataplane {
 namespace {
 
-/// Its last character is the version.
-constexpr std::array<char, 8> eid_file_magic{'g', 'l', 'o', 'c', 'a', 'l', 'E', '1'};
+/// The last character is the version. An edge that has only some mappings says so, and adds its coverage.
+constexpr std::array<char, 8> eid_file_magic{'g', 'l', 'o', 'c', 'a', 'l', 'E', '1'},
+    partial_eid_file_magic{'g', 'l', 'o', 'c', 'a', 'l', 'P', '1'};
 /// After a write the thread rests so many times as long.
 constexpr int rest_per_write = 49;
 
@@ -136,19 +137,27 @@ void replace(const std::filesystem::path& file, const std::filesystem::path& by,
 
 void write_eids(std::ostream& out, const eid_tables& tables, std::uint64_t ports) {
   std::uint64_t sum = ports;
-  put(out, eid_file_magic, sum);
+  put(out, tables.covered ? partial_eid_file_magic : eid_file_magic, sum);
   write_table(out, *tables.routes, sum);
   write_table(out, *tables.rlocs, sum);
+  if (tables.covered)
+    write_table(out, *tables.covered, sum);
   put(out, sum, sum);
 }
 
 std::optional<eid_tables> read_eids(std::istream& in, std::uint64_t ports) {
   std::uint64_t sum = ports, written = 0;
-  if (std::array<char, 8> found{}; !get(in, found, sum) || found != eid_file_magic)
+  std::array<char, 8> magic{};
+  if (!get(in, magic, sum) || (magic != eid_file_magic && magic != partial_eid_file_magic))
     return std::nullopt;
   eid_tables out{read_table(in, sum), nullptr};
   if (out.routes != nullptr)
     out.rlocs = read_table(in, sum);
+  if (out.rlocs != nullptr && magic == partial_eid_file_magic) {
+    out.covered = read_table(in, sum);
+    if (out.covered == nullptr)
+      return std::nullopt;
+  }
   const auto expected_sum = sum;
   if (out.rlocs == nullptr || !get(in, written, sum) || written != expected_sum)
     return std::nullopt;

@@ -18,10 +18,12 @@ namespace glocal::dataplane {
 /// Those of `set_mappings` and `set_known_rlocs`.
 struct eid_tables {
   std::shared_ptr<const eid_table> routes, rlocs;
+  /// eid_coverage::prefixes.
+  std::shared_ptr<const eid_table> covered{};
 };
 
 /// @param ports a fingerprint of those that routes name.
-/// REQUIRES: neither table is null. Cost: O(routes), 44 bytes each.
+/// REQUIRES: neither `routes` nor `rlocs` is null. Cost: O(routes), 44 bytes each.
 void write_eids(std::ostream& out, const eid_tables& tables, std::uint64_t ports = 0);
 /// Nothing when it is not all that write_eids() wrote for these ports, or has a route that no table takes.
 [[nodiscard]] std::optional<eid_tables> read_eids(std::istream& in, std::uint64_t ports = 0);
@@ -36,7 +38,7 @@ public:
   /// What a former process has left.
   [[nodiscard]] std::optional<eid_tables> read() const;
   /// Has the file say this, soon. Writing takes a fiftieth of a core at most. A file that can't be written is removed.
-  /// REQUIRES: neither table is null.
+  /// REQUIRES: neither `routes` nor `rlocs` is null.
   void keep(eid_tables tables);
 
 private:

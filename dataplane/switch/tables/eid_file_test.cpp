@@ -1,5 +1,6 @@
 #include "dataplane/switch/tables/eid_file.hpp"
 
+#include "dataplane/southbound/eid_coverage.hpp"
 #include "dataplane/switch/testing/bench.hpp"
 
 #include <catch2/catch.hpp>
@@ -54,6 +55,22 @@ TEST_CASE("EIDs are read as they were written, and not at all when a byte is mis
     auto bad = good;
     bad[i] ^= 1;
     CHECK_FALSE(read(bad));
+  }
+}
+
+TEST_CASE("some of the mappings are never read back as all of them") {
+  auto some = tables();
+  some.covered = eid_table::make({covered_prefix(0, parse_prefix("10.1.0.0/16").value())}).value();
+  std::ostringstream out;
+  write_eids(out, some);
+  const auto good = out.str();
+  check_whole(read(good));
+  const eid_coverage covered{read(good).value().covered};
+  CHECK(covered.covers(0, parse_ip("10.1.0.7").value()));
+  CHECK_FALSE(covered.covers(0, parse_ip("10.2.0.7").value()));
+  for (std::size_t i = 0; i < good.size(); ++i) {
+    CAPTURE(i);
+    CHECK_FALSE(read(good.substr(0, i)));
   }
 }
 

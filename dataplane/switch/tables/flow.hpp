@@ -194,7 +194,7 @@ struct flow_identity {
   std::uint32_t tenant = 0;
   /// Id of the path it is on.
   std::uint32_t path = 0;
-  /// On a path, the agent's; by EID, see flow_cache::was_exempted().
+  /// On a path, the agent's; by EID, see passing_flows::was_exempted().
   std::uint64_t cookie = 0;
   /// Ends after so long without a packet; and, when it is not 0, so long after `created_ns` whatever came.
   std::uint64_t idle_ns = 0, hard_ns = 0, created_ns = 0;

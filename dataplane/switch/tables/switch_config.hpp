@@ -55,6 +55,9 @@ struct switch_config {
   /// above allow; modest ones have a reserve beyond, so that they go first on a port that they share. 0: none is.
   std::uint32_t packet_ins_of_modest = 200;
   std::chrono::nanoseconds modest_burst = std::chrono::milliseconds{500};
+  /// Lookups of mappings a second for all sources together that are not modest: each costs the store a subscription,
+  /// and the cache a place. 0: no bound.
+  std::uint32_t lookups_of_others = 500;
   /// From so many packet-ins a second on, the agent is woken once in `packet_in_delay` (wake_moderation.hpp). A
   /// round of the store has to fit in, with time to spare. With a delay of 0 it is always woken at once.
   std::uint32_t packet_ins_of_busy = 10'000;

@@ -174,6 +174,24 @@ def test_re_steering_writes_no_flows_entry_at_the_edge_before(lab, traffic):
     assert switch.received()[1] - punted < 10 * FLOWS
 
 
+def test_a_changed_mapping_stops_only_the_entries_of_its_prefix(lab, traffic):
+    ports, switch = range(2200, 2220), Switch(lab, "sub-edge")
+    traffic.send(ports, 1, [GOOD_V6, 2220, 1])
+    traffic.await_carried("sub-edge", [*ports, 2220])
+    before = switch.received()
+    for n in range(20):
+        lab.glocal("lisp", "map", f"192.168.{n}.0/24", "172.16.9.2")
+        traffic.await_more(ports)
+    received, punted = (later - earlier for later, earlier in zip(switch.received(), before))
+    assert punted < received / 10  # probes and ARP
+
+    lab.glocal("lisp", "map", f"{GOOD}/32", "172.16.9.2")  # their chains end elsewhere now
+    eventually(lambda: not Switch(lab, "inet-edge").flows("tp_src=2200,"), "the entries of that prefix go")
+    assert Switch(lab, "inet-edge").flows("tp_src=2220,")
+    lab.glocal("lisp", "unmap", f"{GOOD}/32")
+    traffic.await_more(ports)
+
+
 def forged(arrival, flip):
     """From sub-edge to dc1, as a packet of the flow with source port 5000."""
     def number(name):

@@ -17,10 +17,12 @@ API, TOKEN = "127.0.0.1:9100", secrets.token_hex(32)
 ALL_ROLES = "dc2"
 EDGE = {f"edge/{ALL_ROLES}{part}" for part in ("", "/switch", "/controller", "/vnfs", "/xtr")}
 STORE = {"store/embedded-register", "store", "store/placement"}
-CLIENT_USERS = EDGE | {"store/placement", "store/digests", "store/cache", f"lisp/{ALL_ROLES}", "mano", "api/watches", "api/store"}
+CLIENT_USERS = EDGE | {"store/placement", "store/digests", "store/resolver", "store/cache", f"lisp/{ALL_ROLES}", "mano", "api/watches",
+                       "api/store"}
 WATCHED = STORE | CLIENT_USERS | {"store/client"}
 # The actor that is killed, and all of WATCHED that are restarted then.
 CRASHES = {"store/digests": {"store/digests"},
+           "store/resolver": {"store/resolver"},
            "store": {"store", "store/placement"},
            "store/cache": EDGE | {"store/cache"},
            f"lisp/{ALL_ROLES}": {f"lisp/{ALL_ROLES}"},

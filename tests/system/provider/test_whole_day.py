@@ -1,4 +1,5 @@
-"""`scripts/demo provider`; and a short day in another order as an ordinary user, whose edges have no offload."""
+"""`scripts/demo provider`; and short days in other orders: with edges that pull their state, and as an ordinary user, whose
+edges have no offload."""
 
 import pytest
 
@@ -12,6 +13,12 @@ pytestmark = pytest.mark.long
 
 def test_the_provider_serves_through_the_whole_day(lab, report):
     provider.run(lab, report, reference_file(), plan(WHOLE_DAY))
+
+
+def test_edges_that_pull_their_state_on_demand_serve_too(lab, report):
+    file = reference_file()
+    file["store"] = {"cache": {"entries": 1}}
+    provider.run(lab, report, file, plan(SHORT_DAY, seed=2))
 
 
 @pytest.mark.as_root

@@ -25,7 +25,7 @@ def test_edges_measure_and_watch_little_and_outlive_a_datacentre_and_a_store_nod
     most = (len(edges) + DATACENTRES) * (DATACENTRES + LANDMARKS)
     eventually(lambda: needed <= keys(lab, "links"), "the paths to the datacentres and the Internet are measured", 60)
     eventually(lambda: len(keys(lab, "links")) <= most, f"table links has at most {most} rows", 60)
-    assert int(lab.actor("store/cache", last)["feed_rows"]) < len(edges) + 80, "a mapping for each edge, and little else"
+    assert lab.edge(last)["cache"]["entries"] < len(edges) + 80, "a mapping for each edge, and little else"
 
     pids = {name: node["pid"] for name, node in lab.nodes().items()}
     may_open = lab["store1"].run("prlimit", "--pid", pids["store1"], "--nofile", "--output", "SOFT", "--noheadings").stdout

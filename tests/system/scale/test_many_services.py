@@ -1,4 +1,4 @@
-"""A provider sells many services. Each has a module on every edge, and each module watches the store."""
+"""A provider sells many services. Their modules share the watches of the store."""
 
 from testbed import eventually
 from testbed.large_clusters import FIRST_SOLD_PORT, with_services

@@ -2,6 +2,8 @@
 
 import re
 
+import pytest
+
 from testbed import ClusterFile, eventually
 from testbed.steady_downloads import PORT, SteadyDownloads, flows_to
 from testbed.web import GOOD
@@ -26,8 +28,10 @@ def paths(lab):
     return {flow["tuple"]: flow["path"] for flow in flows_to(lab, PORT)}
 
 
-def test_downloads_go_on_along_their_chains_behind_another_edge(lab):
+@pytest.mark.parametrize("cache", [{}, {"entries": 1}], ids=["whole", "on_demand"])
+def test_downloads_go_on_along_their_chains_behind_another_edge(lab, cache):
     file = ClusterFile.shipped("balance")
+    file["store"]["cache"] = cache
     file.node("dc1")["attachments"] = [{"name": "cafe", "gateway": "10.2.0.1/24", "roaming": ["10.1.0.0/24"],
                                         "host": {"name": "cafe", "addresses": ["10.2.0.7/24"]}}]
     lab.up(file)

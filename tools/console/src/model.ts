@@ -39,6 +39,7 @@ export interface NodeStatus {
   version: string;
   edge?: {
     flows: number;
+    cache?: { on_demand: boolean; entries: number; misses: number };
     missing_ports?: number;
     ports: { name: string; link?: "up" | "down" }[];
     services_without_instances: string[];

@@ -107,6 +107,17 @@ std::string switch_table(const std::vector<answer>& answers) {
   return out.text();
 }
 
+/// What each edge holds of the global state, and how often that was what it needed.
+std::string cache_table(const std::vector<answer>& answers) {
+  table out{{"CACHE OF", "HOLDS", "ENTRIES", "BYTES", "HITS", "MISSES", "EVICTIONS"}};
+  for (const auto& one : answers)
+    if (const auto& cache = at(one.body, {"edge", "cache"}); cache.is_object())
+      out.add({one.node, at(cache, {"on_demand"}) != true ? "all" : "on demand, from " + cell(at(cache, {"resolver"})),
+               cell(at(cache, {"entries"})), cell(at(cache, {"bytes"})), cell(at(cache, {"hits"})),
+               cell(at(cache, {"misses"})), cell(at(cache, {"evictions"}))});
+  return out.text();
+}
+
 /// A line for each reason why the offload is off or limited, with the edges that give it.
 std::string offload_problems(const std::vector<answer>& answers) {
   std::map<std::string, std::string> edges;
@@ -203,6 +214,7 @@ void print_status(const node::cluster_state& state, const std::vector<answer>& a
   std::cout << nodes.text();
   print_section(store_problems(answers));
   print_section(edges.text());
+  print_section(cache_table(answers));
   print_section(switch_table(answers));
   print_section(offload_problems(answers));
   print_section(instances.text());

@@ -382,6 +382,10 @@ std::string step_words(const json& step) {
     return store_words(step);
   if (what == "refused")
     return field_text(step, "reason") + ": " + field_text(step, "answer");
+  if (what == "mappings_looked_up")
+    return words{}.add("the packet waited for its addresses' mappings").add(microseconds_of(step, "waited_us")).done();
+  if (what == "module_started")
+    return words{}.add("the packet waited for its service's module").add(microseconds_of(step, "waited_us")).done();
   if (what == "path_resolved")
     return words{}.add("path ", field_text(step, "path")).add(field_text(step, "instances")).done();
   if (what == "programmed")

@@ -113,10 +113,13 @@ function NodeBox({ cluster, query, node, hosted = [], column, lit }: BoxProps) {
 function NodeCards({ cluster, node, links }: { cluster: Cluster; node: ClusterNode; links: NetworkLink[] }) {
   const { status, rates } = node;
   const otherEnd = (link: NetworkLink) => (link.from === node.name ? link.to : link.from);
+  const cache = status?.edge?.cache;
   const ofEdge = status?.edge && {
     Attachments: node.attachments.map((each) => each.name).join(", "),
     Receives: rates && `${bitRate(rates.bytes)} from attachments, ${bitRate(rates.underlay_bytes)} from other edges`,
     "Flow entries": count(status.edge.flows),
+    Cache:
+      cache && `${count(cache.entries)} rows, ${cache.on_demand ? "on demand" : "all"}, ${count(cache.misses)} misses`,
     Drops: perSecond(rates?.drops),
   };
   return (
