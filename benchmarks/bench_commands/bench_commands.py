@@ -88,7 +88,7 @@ def measure(lab: Lab, kind: str, options: argparse.Namespace) -> Times:
     file.node("store1")["roles"].append("lisp")
     for name, text in FILES.items():
         lab.write(name, text)
-    times = {"`up`": timed(lab, "up", lab.use(file), "--timeout", "10m", limit_s=660)}
+    times = {"`up`": timed(lab, "up", lab.use(file), limit_s=660)}
     lab.glocal("service", "apply", lab.directory / "datagrams.yaml")
     lab.await_edges("datagrams", timeout_s=120)
     times["flows in the cluster"] = str(begin_flows(lab, options.flows if kind == "flows" else FLOWS_PER_SOURCE))

@@ -42,6 +42,9 @@ namespace fs = std::filesystem;
 using clock = std::chrono::steady_clock;
 
 constexpr auto poll_interval = 50ms;
+/// Where Linux schedules sessions as groups, only the group's nice value counts (sched(7), "The autogroup feature").
+constexpr const char* run_with_low_priority =
+    R"({ echo 15 > /proc/self/autogroup; } 2> /dev/null; exec nice -n 15 "$@")";
 constexpr std::size_t log_tail_lines = 15;
 /// A node whose supervisors gave up, or that crashed, comes back; one that can't live is better seen to have ended.
 constexpr auto restarts_within_a_minute = "5";
@@ -336,6 +339,9 @@ private:
                           [this](std::size_t i) { return config_.nodes[i].has(role::store); });
     lines_ = std::vector<life_line>(order.size());
     const auto share = std::to_string(share_of_machine(config_.nodes, usable_processors()));
+    // With an equal share of a busy machine the store would be too slow for all the others, whose retries keep it busy.
+    constexpr std::size_t most_nodes_of_a_processor = 16;
+    const bool is_crowded = config_.nodes.size() > most_nodes_of_a_processor * usable_processors();
     for (const auto i : order) {
       const auto& node = config_.nodes[i];
       std::vector<std::string> argv{options_.daemon.string(),
@@ -352,6 +358,8 @@ private:
                                     "--allow-faults"};
       if (std::getenv("GLIBC_TUNABLES") == nullptr)
         argv.insert(argv.begin(), {"env", malloc_tunables});
+      if (is_crowded && !node.has(role::store))
+        argv.insert(argv.begin(), {"sh", "-c", run_with_low_priority, "sh"});
       if (config_.uses_tls())
         argv.insert(argv.end(), {"--certificates", certificates_.string()});
       if (auto done = start("node " + node.name, argv, node.name, log_path(directory_, node.name), lines_[i]); !done)
@@ -431,7 +439,8 @@ private:
                            " is not ready; the end of its log:" + tail(log_path(directory_, config_.nodes[index].name));
         return unexpected{*stop};
       }
-      std::this_thread::sleep_for(poll_interval);
+      // A status wakes all actors of its node, and those of a large lab have other work.
+      std::this_thread::sleep_for(poll_interval * (1 + waiting.size() / 4));
     }
     return {};
   }

@@ -52,7 +52,8 @@ int certificates_show(const std::string& directory, output format);
 
 struct up_options {
   std::string file;
-  double timeout_s = 60;
+  /// 0: by the size of the cluster.
+  double timeout_s = 0;
   /// Empty: the glocald beside this program.
   std::string daemon;
 };

@@ -154,11 +154,10 @@ int main(int argc, char** argv) {
   sub = command(app, "up", "Start a cluster on this machine and wait until it is ready",
                 "  glocal up configs/figure3.yaml\n  glocal up --timeout 2m cluster.yaml");
   sub->add_option("FILE", starting.file, "cluster file")->required();
-  sub->add_option("--timeout", starting.timeout_s, "how long to wait for the cluster")
+  sub->add_option("--timeout", starting.timeout_s, "how long to wait; by default 1 min, and 0.5 s for each instance")
       ->transform(as_seconds)
       ->type_name("TIME")
-      ->check(CLI::Range(1.0, 3600.0))
-      ->capture_default_str();
+      ->check(CLI::Range(1.0, 3600.0));
   sub->add_option("--glocald", starting.daemon, "path of glocald, if it is not beside glocal")->option_text("PATH");
   sub->callback([&] { result = up(starting); });
 

@@ -244,7 +244,8 @@ int up(const up_options& options) {
     complain(launch.daemon.string() + ": " + std::strerror(errno) + "; build it, or give its path with --glocald");
     return usage;
   }
-  launch.timeout = milliseconds(options.timeout_s);
+  launch.timeout =
+      milliseconds(options.timeout_s > 0 ? options.timeout_s : 60 + static_cast<double>(config->instances.size()) / 2);
   launch.progress = tell;
   progress shown;
   launch.interrupted = [&] {
