@@ -4,11 +4,13 @@ import math
 import pathlib
 
 
-def write_log_plot(path: pathlib.Path, title: str, x_label: str, series: list[tuple[str, str, list[tuple[float, float]]]]) -> None:
-    """Each of `series` has a name, a colour and points, whose second values are millions."""
+def write_log_plot(path: pathlib.Path, title: str, x_label: str, series: list[tuple[str, str, list[tuple[float, float]]]],
+                   unit: str = "M") -> None:
+    """Each of `series` has a name, a colour and points, whose second values are in `unit`."""
     width, height, left, bottom = 760, 440, 70, 60
     points = [point for _, _, line in series for point in line]
-    x_low, x_high = 2, max(3, math.ceil(max(math.log10(x) for x, _ in points)))
+    x_low = min(2, math.floor(min(math.log10(x) for x, _ in points)))
+    x_high = max(3, math.ceil(max(math.log10(x) for x, _ in points)))
     y_low = math.floor(min(math.log10(max(y, 1e-3)) for _, y in points))
     y_high = max(y_low + 1, math.ceil(max(math.log10(max(y, 1e-3)) for _, y in points)))
 
@@ -28,7 +30,7 @@ def write_log_plot(path: pathlib.Path, title: str, x_label: str, series: list[tu
     for power in range(y_low, y_high + 1):
         y = at_y(10.0 ** power)
         out.append(f'<line x1="{left}" y1="{y}" x2="{width - 160}" y2="{y}" stroke="#ddd"/>'
-                   f'<text x="{left - 8}" y="{y + 4}" text-anchor="end">{10.0 ** power:g} M</text>')
+                   f'<text x="{left - 8}" y="{y + 4}" text-anchor="end">{10.0 ** power:g} {unit}</text>')
     out.append(f'<text x="{(left + width - 160) / 2}" y="{height - 14}" text-anchor="middle">{x_label}</text>')
     for index, (name, colour, line) in enumerate(series):
         path_points = " ".join(f"{at_x(x):.1f},{at_y(y):.1f}" for x, y in line)
