@@ -8,6 +8,7 @@
 
 #include <csignal>
 #include <cstdlib>
+#include <fstream>
 
 #include <linux/capability.h>
 #include <poll.h>
@@ -32,8 +33,10 @@ constexpr const char* init_script = R"(
 { "$@" --info-fd 3 -- sh -c 'echo ready; exec env --ignore-signal=CHLD sleep infinity >/dev/null 2>&1' 3>&1 & } |
   sed '/^ready$/q')";
 
-/// Arguments: a program. It runs where /sys has the devices of its own network namespace.
-constexpr const char* own_sysfs_script = R"(mount --no-mtab -t sysfs sysfs /sys && exec "$@")";
+/// Each instance is a mount in /run/netns, and bwrap reads the list of all mounts again for each one that it makes.
+const std::string without_named_namespaces = "umount --no-mtab --no-canonicalize --lazy /run/netns 2>/dev/null; ";
+/// So that /sys has the devices of the caller's own network namespace.
+const std::string with_own_sysfs = "mount --no-mtab -t sysfs sysfs /sys && ";
 
 /// Options of bwrap for what the instance's driver adds.
 std::vector<std::string> driver_mounts(const instance_spec& spec) {
@@ -92,8 +95,9 @@ expected<process_identity, std::string> function_sandboxes::open(const sandbox_h
   // In the function's network namespace, because anybody may read /proc/1/net.
   std::vector<std::string> argv{
       "sh", "-c", init_script, "glocal", "nsenter", "--net=" + namespace_path(sandbox.network_namespace), "--"};
-  if (spec.is_container)
-    argv.insert(argv.end(), {"unshare", "--mount", "sh", "-c", own_sysfs_script, "glocal"});
+  argv.insert(argv.end(),
+              {"unshare", "--mount", "--propagation", "slave", "sh", "-c",
+               without_named_namespaces + (spec.is_container ? with_own_sysfs : "") + R"(exec "$@")", "glocal"});
   argv.insert(argv.end(), {"bwrap", "--unshare-pid", "--unshare-ipc", "--unshare-uts", "--unshare-cgroup", "--as-pid-1",
                            "--cap-drop", "ALL", "--chdir", "/"});
   argv.insert(argv.end(), mounts->begin(), mounts->end());
@@ -141,6 +145,10 @@ bool function_sandboxes::close(const sandbox_handle& sandbox) const {
 }
 
 std::vector<int> processes_of(const sandbox_handle& sandbox) {
+  // What outlives its command becomes a child of init. Most setups leave nothing, and need no search of all processes.
+  const auto init = std::to_string(sandbox.init.pid);
+  if (std::ifstream children{"/proc/" + init + "/task/" + init + "/children"}; children && children.peek() == EOF)
+    return {};
   const auto pids = namespace_of(sandbox.init.pid, "pid");
   auto out = pids && alive(sandbox.init) ? processes_in(*pids, "pid") : std::vector<int>{};
   std::erase(out, sandbox.init.pid);

@@ -440,7 +440,7 @@ private:
         return unexpected{*stop};
       }
       // A status wakes all actors of its node, and those of a large lab have other work.
-      std::this_thread::sleep_for(poll_interval * (1 + waiting.size() / 4));
+      std::this_thread::sleep_for(poll_interval * (1 + std::max(waiting.size() / 4, config_.nodes.size() / 8)));
     }
     return {};
   }

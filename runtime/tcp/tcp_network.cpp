@@ -26,7 +26,8 @@ constexpr std::size_t run_bytes = std::size_t{64} << 10;
 /// Pieces written to one connection before the others have their turn.
 constexpr int flush_rounds = 8;
 /// When no worker has come for so long, each is busy with a job that takes its time. The guard calls the stand-in then.
-constexpr std::chrono::milliseconds neglect_limit{100}, neglect_pause{2};
+/// From then on it serves the sockets itself, at a pace that takes little from workers that only lack a processor.
+constexpr std::chrono::milliseconds neglect_limit{100}, neglect_pause{25};
 
 } // namespace
 

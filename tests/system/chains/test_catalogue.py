@@ -87,6 +87,8 @@ def test_a_connection_of_no_service_meets_the_firewall_once_a_service_matches_it
     client = Puppet(lab["subscriber"])
     lab.glocal("service", "rm", "web")
     eventually(lambda: fetches(lab["subscriber"], MALICIOUS, 1), "traffic of no service passes")
-    assert client(f"import http.client; link = http.client.HTTPConnection('{MALICIOUS}', timeout=3); {ask}") == 200
+    # Not from an ephemeral port: the knocker's flows still have many of those, and keep their chain.
+    connect = f"import http.client; link = http.client.HTTPConnection('{MALICIOUS}', timeout=3, source_address=('', 5000))"
+    assert client(f"{connect}; {ask}") == 200
     lab.glocal("service", "rollback", "web")
     assert eventually(lambda: (said := client(ask)) != 200 and said, "an answer stays out", 30) == "timeout"
