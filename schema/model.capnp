@@ -76,6 +76,8 @@ struct VnfClass {
   statesPerSubscriber @29 :Bool;
   perSubscriber @30 :Bool;
   hasSides @31 :Bool = true;
+  statesSessions @32 :Bool;
+  sessions @33 :Bool;
 
   struct NamedText {
     name @0 :Text;
@@ -117,6 +119,9 @@ struct VnfInstance {
   isScaled @10 :Bool;
   hasCapacityOfClass @11 :Bool;
   lastError @12 :Text;
+  carriesSessions @13 :Bool;
+  isSuccessor @14 :Bool;
+  heir @15 :Text;
 }
 
 struct Service {
@@ -177,6 +182,13 @@ struct ServicePath {
   service @1 :Text;
   instances @2 :List(Text);
   tenant @3 :UInt32;
+  handovers @4 :List(Handover);
+
+  struct Handover {
+    position @0 :UInt32;
+    heir @1 :Text;
+    canWait @2 :Bool;
+  }
 }
 
 struct FlowRecord {
@@ -187,6 +199,7 @@ struct FlowRecord {
   tenant @4 :UInt32;
   subscriber @5 :Text;
   isInbound @6 :Bool;
+  isResumed @7 :Bool;
 }
 
 struct Translation {
@@ -197,6 +210,38 @@ struct Translation {
   translated @4 :FiveTuple;
   original @5 :FiveTuple;
   # Absent: unknown.
+}
+
+struct Session {
+  vnfClass @0 :Text;
+  holder @1 :UInt64;
+  origin @2 :Text;
+  tenant @3 :UInt32;
+  flow @4 :FiveTuple;
+  flowVersion @5 :UInt64;
+  path @6 :UInt32;
+  tag @7 :UInt16;
+  entry @8 :Connection;
+
+  struct Connection {
+    # A conntrack entry. Numbers are those of Linux's ctnetlink.
+    original @0 :FiveTuple;
+    reply @1 :FiveTuple;
+    originalZone @2 :UInt16;
+    replyZone @3 :UInt16;
+    status @4 :UInt32;
+    timeoutS @5 :UInt32;
+    mark @6 :UInt32;
+    tcpState @7 :UInt8;
+    originalWindowScale @8 :UInt8;
+    replyWindowScale @9 :UInt8;
+    labels @10 :Data;
+    helper @11 :Text;
+    master @12 :FiveTuple;
+    # Absent: no helper has expected it.
+    sequenceShifts @13 :List(UInt32);
+    # None, or position, offset before and offset after of the original direction, and then of the replies.
+  }
 }
 
 struct InstanceStatus {

@@ -1,6 +1,7 @@
 #include "actors/mano/class_scaler.hpp"
 
 #include "actors/edge/steering/scaler.hpp"
+#include "actors/model/driver_traits.hpp"
 #include "base/events.hpp"
 #include "base/log.hpp"
 
@@ -61,10 +62,16 @@ std::uint32_t class_scaler::scale_in(const model::vnf_class& vnf_class) {
     auto& known = *each;
     if (edges_.is_given_up(known.row.node))
       continue;
-    if (known.row.phase == instance_phase::starting || known.row.phase == instance_phase::replacing)
-      ++coming;
     // Of one that is to move and busy it is not known yet whether it stays.
     const bool is_to_move = !known.row.next_node.empty();
+    are_settled &= !known.row.is_successor;
+    if (known.row.is_successor)
+      continue;
+    if (known.row.phase == instance_phase::starting || known.row.phase == instance_phase::replacing ||
+        (is_to_move && moves_by_successor(known.row, vnf_class) && !known.lacks_successor)) {
+      ++coming;
+      continue;
+    }
     if (!known.row.takes_flows() || (is_to_move && !known.is_busy && is_drained_to_move(vnf_class)))
       continue;
     ++there;
@@ -105,25 +112,92 @@ std::uint32_t class_scaler::scale_in(const model::vnf_class& vnf_class) {
 void class_scaler::scale_out(const std::map<std::string, std::uint32_t>& missing) {
   /// A class's in a second: more than its edges make, as a rule.
   constexpr std::uint32_t most_rounds = 32;
-  auto nodes = edges_.all();
-  for (auto& node : nodes)
-    node.is_up = !edges_.is_away(node.name);
-  occupancy taken;
-  for (const auto& [name, known] : instances_.all())
-    taken.add(known.row, classes_.find(known.row.vnf_class));
+  const auto nodes = nodes_now();
+  auto taken = occupancy_now();
   for (std::uint32_t round = 0; round < most_rounds; ++round)
     for (const auto& [name, count] : missing) {
       if (round >= count || shortages_.contains(name))
         continue;
       const auto& vnf_class = classes_.all().at(name);
-      if (const auto* place = taken.place(vnf_class, nodes))
-        taken.add(add_instance(vnf_class, *place), &vnf_class);
-      else
+      const auto* place = taken.place(vnf_class, nodes);
+      if (place == nullptr) {
         shortages_[name] = "needs another instance, and no node has room for it";
+        continue;
+      }
+      const auto row = new_row(vnf_class, *place);
+      log_event(event_kind::scaling, spdlog::level::info,
+                fmt::format("class {}: scaling out, adding instance {} at {}", name, row.name, row.node));
+      writer_.add(row);
+      taken.add(row, &vnf_class);
     }
 }
 
-model::vnf_instance class_scaler::add_instance(const model::vnf_class& vnf_class, const host_node& place) {
+void class_scaler::add_successors(const std::vector<known_instance*>& instances) {
+  /// Of a small class all start at once.
+  constexpr std::uint32_t least_at_once = 4;
+  std::optional<occupancy> taken;
+  std::vector<host_node> nodes;
+  std::map<std::string, std::size_t> under_way;
+  for (auto* known : instances) {
+    const auto& old = known->row;
+    const auto* vnf_class = classes_.find(old.vnf_class);
+    known->lacks_successor = false;
+    if (vnf_class == nullptr || !needs_successor(old, *vnf_class, vnf_class->recipe) || !assessor_.serves(*known) ||
+        assessor_.successor_of(*known) != nullptr)
+      continue;
+    const auto [count, is_first] = under_way.try_emplace(old.vnf_class);
+    if (is_first)
+      count->second = successions_in(*vnf_class);
+    const auto members = static_cast<std::uint32_t>(assessor_.members_of(old.vnf_class).size());
+    if (count->second >= std::max(least_at_once, actors::spared_at_once(members)))
+      continue;
+    if (!taken) {
+      taken = occupancy_now();
+      nodes = nodes_now();
+    }
+    const auto beside = std::ranges::find(nodes, old.next_node.empty() ? old.node : old.next_node, &host_node::name);
+    const auto* place = beside != nodes.end() && beside->is_up && taken->has_room_for(*vnf_class, *beside)
+                            ? &*beside
+                            : taken->place(*vnf_class, nodes);
+    known->lacks_successor = place == nullptr || !model::traits_of_driver(vnf_class->driver).can_scale;
+    if (known->lacks_successor)
+      continue;
+    auto row = new_row(*vnf_class, *place);
+    row.is_successor = true;
+    row.heir = old.name;
+    row.recipe = vnf_class->recipe;
+    log_event(event_kind::change, spdlog::level::info,
+              fmt::format("starting instance {} at {} as the successor of {}", row.name, row.node, old.name));
+    writer_.add(row);
+    taken->add(row, vnf_class);
+    ++count->second;
+  }
+}
+
+/// An instance that waits for its flows may do so for hours, and holds no other one up.
+std::size_t class_scaler::successions_in(const model::vnf_class& vnf_class) const {
+  return static_cast<std::size_t>(std::ranges::count_if(assessor_.members_of(vnf_class.name), [&](const auto* each) {
+    const auto* old = each->row.is_successor ? instances_.find(each->row.heir) : nullptr;
+    return old != nullptr && each->row.phase != instance_phase::ending && !edges_.is_given_up(each->row.node) &&
+           (old->row.phase != instance_phase::replacing || old->row.carries_sessions || !vnf_class.stateful);
+  }));
+}
+
+std::vector<host_node> class_scaler::nodes_now() const {
+  auto nodes = edges_.all();
+  for (auto& node : nodes)
+    node.is_up = !edges_.is_away(node.name);
+  return nodes;
+}
+
+occupancy class_scaler::occupancy_now() const {
+  occupancy taken;
+  for (const auto& [name, known] : instances_.all())
+    taken.add(known.row, classes_.find(known.row.vnf_class));
+  return taken;
+}
+
+model::vnf_instance class_scaler::new_row(const model::vnf_class& vnf_class, const host_node& place) const {
   model::vnf_instance row;
   for (std::uint32_t number = 1; row.name.empty(); ++number)
     if (auto name = vnf_class.name + "-" + std::to_string(number);
@@ -135,9 +209,6 @@ model::vnf_instance class_scaler::add_instance(const model::vnf_class& vnf_class
   row.capacity = vnf_class.capacity;
   row.phase = instance_phase::starting;
   row.is_scaled = row.has_capacity_of_class = true;
-  log_event(event_kind::scaling, spdlog::level::info,
-            fmt::format("class {}: scaling out, adding instance {} at {}", vnf_class.name, row.name, row.node));
-  writer_.add(row);
   return row;
 }
 

@@ -1,6 +1,6 @@
 #pragma once
 // Gives each class that has a scale as many instances as its edges ask for, and sees to it that they go only where
-// there is room (placement.hpp).
+// there is room (placement.hpp). Adds the successors of instances that are to be made anew (lifecycle.hpp).
 //
 // What it is given outlives it. Threading: one owner.
 
@@ -22,6 +22,8 @@ public:
   void want(const std::string& vnf_class, std::uint32_t instances) { wanted_[vnf_class] = instances; }
   /// Adds and ends instances. REQUIRES: the assessor's look has grouped the classes that scale.
   void scale_classes();
+  /// For those of them that need one, a few of each class at a time. REQUIRES: the assessor's look has grouped them.
+  void add_successors(const std::vector<known_instance*>& instances);
   /// Calls off the moves of scaled instances that have not begun, if their new edge has no room.
   void call_off_moves_without_room();
 
@@ -32,7 +34,11 @@ private:
   /// Ends some that are too many. @return how many are missing.
   [[nodiscard]] std::uint32_t scale_in(const model::vnf_class& vnf_class);
   void scale_out(const std::map<std::string, std::uint32_t>& missing);
-  [[nodiscard]] model::vnf_instance add_instance(const model::vnf_class& vnf_class, const host_node& place);
+  /// Under the class's first free name.
+  [[nodiscard]] model::vnf_instance new_row(const model::vnf_class& vnf_class, const host_node& place) const;
+  [[nodiscard]] std::vector<host_node> nodes_now() const;
+  [[nodiscard]] occupancy occupancy_now() const;
+  [[nodiscard]] std::size_t successions_in(const model::vnf_class& vnf_class) const;
 
   const std::set<std::string>& reserved_;
   const class_table& classes_;

@@ -22,11 +22,13 @@ struct flow_census::census {
   bool has_failed = false;
 };
 
-bool flow_census::holds_back(const known_instance& instance) {
+bool flow_census::holds_back(const known_instance& instance, bool is_crossed) {
   const auto& row = instance.row;
   const auto* vnf_class = classes_.find(row.vnf_class);
-  const bool waits = row.generation > 0 && (row.phase == model::instance_phase::draining || is_leaving(row)) &&
-                     vnf_class != nullptr && vnf_class->stateful && !is_drained_to_move(*vnf_class) &&
+  const bool has_got_state =
+      vnf_class != nullptr && vnf_class->stateful &&
+      (row.carries_sessions ? is_crossed : row.generation > 0 && !is_drained_to_move(*vnf_class));
+  const bool waits = has_got_state && (row.phase == model::instance_phase::draining || is_leaving(row)) &&
                      (instance.counted_version != instance.version || instance.is_in_use);
   if (waits)
     uncounted_.push_back(row.name);

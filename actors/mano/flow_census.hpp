@@ -1,8 +1,8 @@
 #pragma once
 // Asks all edges which instances their flows cross.
 //
-// An instance that has moved with its state has connections that its new edge knows nothing of: those that have been
-// silent since. The edges that own flows count them by path, so those are asked before it is taken for empty.
+// An instance that has moved with its state, or has taken over sessions, has connections that its edge knows nothing of:
+// those that have been silent since. The edges that own flows count them by path, so those are asked before it is taken for empty.
 //
 // What it is given outlives it. Threading: part of the actor `self`, whose handlers run the callbacks.
 
@@ -24,7 +24,7 @@ public:
   void begin_look() { uncounted_.clear(); }
   /// Whether an instance that seems empty has to wait for a census; it is then asked about in the next one.
   /// REQUIRES: it takes no new flows, and all edges know that.
-  [[nodiscard]] bool holds_back(const known_instance& instance);
+  [[nodiscard]] bool holds_back(const known_instance& instance, bool is_crossed);
   /// Ends a look: begins a census if one is needed and due. Its outcome is noted in the instances.
   void take();
 

@@ -34,6 +34,8 @@ std::vector<known_instance*> instance_assessor::begin_look(instance_table& insta
     if (const auto found = by_class_.find(known.row.vnf_class); found != by_class_.end()) {
       auto& members = found->second;
       members.all.push_back(&known);
+      if (known.row.is_successor)
+        members.successors.push_back(&known);
       members.changing += known.is_changing() ? 1 : 0;
       members.steady += is_steady(known) ? 1 : 0;
     }
@@ -64,7 +66,6 @@ bool instance_assessor::is_at_rest(const known_instance& of) const {
          !edges_.is_away(row.node) && !reports_.is_unwell(row.name);
 }
 
-/// Whether new flows can be sent to it now.
 bool instance_assessor::serves(const known_instance& instance) const {
   const auto* known = reports_.find(instance.row.name);
   return instance.row.takes_flows() && (known == nullptr || !known->unwell_since) && !edges_.is_away(instance.row.node);
@@ -77,19 +78,49 @@ bool instance_assessor::is_quiet(const known_instance& of) const {
   const auto last = std::max(of.changed_at, known == nullptr ? time_point{} : known->used_at);
   if (now_() - last < quiet_report_time)
     return false;
-  const bool has_never_run = of.row.recipe == 0;
+  const bool has_never_run = of.row.recipe == 0 || (of.row.is_successor && crossings_.of(of.row.name).empty());
   const bool has_no_flows = known != nullptr ? known->status.flows == 0
                                              : has_never_run || now_() - of.report_due >= settings_.report_patience;
-  if (const auto* vnf_class = classes_.find(of.row.vnf_class); vnf_class == nullptr || vnf_class->stateful)
+  if (const auto* vnf_class = classes_.find(of.row.vnf_class); vnf_class == nullptr || (vnf_class->stateful && !of.row.carries_sessions))
     return has_no_flows;
   // Paths can't go round the last of its class.
-  return crossings_.of(of.row.name).empty() || (has_no_flows && !has_successor(of));
+  return crossings_.of(of.row.name).empty() || (has_no_flows && !has_successor(of, of.row.carries_sessions));
 }
 
-bool instance_assessor::has_successor(const known_instance& of) const {
+const known_instance* instance_assessor::successor_of(const known_instance& of) const {
+  const auto* vnf_class = classes_.find(of.row.vnf_class);
+  for (const auto* each : by_class_.at(of.row.vnf_class).successors)
+    if (each->row.heir == of.row.name && each->row.recipe == vnf_class->recipe && !edges_.is_given_up(each->row.node) &&
+        (each->row.takes_flows() || each->row.phase == instance_phase::starting))
+      return each;
+  return nullptr;
+}
+
+bool instance_assessor::is_superfluous(const known_instance& successor) const {
+  const auto* vnf_class = classes_.find(successor.row.vnf_class);
+  const auto& members = by_class_.at(successor.row.vnf_class).all;
+  const auto heir =
+      std::ranges::find_if(members, [&](const known_instance* each) { return each->row.name == successor.row.heir; });
+  if (vnf_class == nullptr || heir == members.end())
+    return true;
+  const auto& row = (*heir)->row;
+  const bool has_started = successor.row.phase != instance_phase::starting;
+  if (!has_started && successor.row.recipe != vnf_class->recipe) // its error is not that of the class as it is now
+    return true;
+  if (row.phase == instance_phase::running)
+    return needs_successor(row, *vnf_class, vnf_class->recipe)
+               ? successor_of(**heir) != &successor
+               : !has_started || (serves(**heir) && is_settled(**heir) && reports_.find(row.name) != nullptr);
+  return row.phase == instance_phase::ending || (!row.takes_flows() && !is_leaving(row) &&
+                                                 row.phase != instance_phase::starting && row.next_node.empty());
+}
+
+bool instance_assessor::has_successor(const known_instance& of, bool with_sessions) const {
   return std::ranges::any_of(by_class_.at(of.row.vnf_class).all, [&](const auto* each) {
     const auto& other = each->row;
-    return !edges_.is_given_up(other.node) && (other.takes_flows() || other.phase == instance_phase::starting);
+    return !edges_.is_given_up(other.node) &&
+           (with_sessions ? other.takes_flows() && other.carries_sessions
+                          : other.takes_flows() || other.phase == instance_phase::starting);
   });
 }
 
@@ -140,12 +171,26 @@ instance_view instance_assessor::view_of(const known_instance& of) const {
   out.is_needed = of.row.phase == instance_phase::replacing &&
                   (reports_.flows_of(of.row.name) > 0 || (of.is_in_use && of.counted_version == of.version)) &&
                   !has_successor(of);
-  out.serves_alone = !of.row.next_node.empty() && serves_alone(of);
+  out.is_superfluous = of.row.is_successor && is_superfluous(of);
+  const auto* vnf_class = classes_.find(of.row.vnf_class);
   if (!of.row.takes_flows())
     out.is_quiet = is_quiet(of);
-  else if (const auto* vnf_class = classes_.find(of.row.vnf_class);
-           vnf_class != nullptr && of.row.recipe != vnf_class->recipe)
-    out.is_replaceable = is_replaceable(of);
+  if (!of.row.takes_flows() || vnf_class == nullptr)
+    return out;
+  const bool is_outdated = of.row.recipe != vnf_class->recipe;
+  if (!of.row.next_node.empty())
+    out.serves_alone = serves_alone(of);
+  else if (is_outdated) // others that are just being made anew will serve soon
+    out.serves_alone = serves(of) && std::ranges::none_of(by_class_.at(of.row.vnf_class).all, [&](const auto* other) {
+                         return other != &of && (serves(*other) || other->is_changing());
+                       });
+  out.is_replaceable = is_outdated && is_replaceable(of);
+  if (!needs_successor(of.row, *vnf_class, vnf_class->recipe) || !serves(of))
+    return out;
+  const auto* successor = successor_of(of);
+  out.awaits_successor = successor != nullptr || !of.lacks_successor;
+  if (successor != nullptr && serves(*successor) && is_settled(*successor) && reports_.find(successor->row.name) != nullptr)
+    out.successor = successor->row.name;
   return out;
 }
 

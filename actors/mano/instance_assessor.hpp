@@ -36,6 +36,11 @@ public:
   /// Of the grouped classes, the instances that rewrite.
   [[nodiscard]] std::set<std::string> rewriting() const;
 
+  /// The one that was made for it, unless that is to end or outdated; null if there is none. REQUIRES: as view_of().
+  [[nodiscard]] const known_instance* successor_of(const known_instance& of) const;
+  /// Whether new flows can be sent to it now.
+  [[nodiscard]] bool serves(const known_instance& instance) const;
+  [[nodiscard]] bool is_crossed(const known_instance& of) const { return !crossings_.of(of.row.name).empty(); }
   /// One that has just begun is not known to all edges yet.
   [[nodiscard]] bool is_settled(const known_instance& of) const;
   /// It has waited for its flows as long as its class allows.
@@ -45,7 +50,7 @@ public:
 
 private:
   struct class_members {
-    std::vector<known_instance*> all;
+    std::vector<known_instance*> all, successors;
     /// Those that are changing; and of the others, those that all edges send flows to.
     std::uint32_t changing = 0, steady = 0;
   };
@@ -54,11 +59,11 @@ private:
   [[nodiscard]] bool is_dead(const known_instance& of) const;
   [[nodiscard]] bool is_quiet(const known_instance& of) const;
   /// Another one of its class takes new flows, or is about to. REQUIRES: this one does not.
-  [[nodiscard]] bool has_successor(const known_instance& of) const;
+  [[nodiscard]] bool has_successor(const known_instance& of, bool with_sessions = false) const;
   /// Another one takes its flows, and the class can spare one more (spared_at_once).
   [[nodiscard]] bool is_replaceable(const known_instance& of) const;
   [[nodiscard]] bool is_steady(const known_instance& of) const;
-  [[nodiscard]] bool serves(const known_instance& instance) const;
+  [[nodiscard]] bool is_superfluous(const known_instance& successor) const;
   [[nodiscard]] bool serves_alone(const known_instance& of) const;
 
   const actors::mano_settings& settings_;

@@ -33,6 +33,8 @@ struct known_instance {
   /// The version of its row when edges last said whether flows of theirs cross it, and what they said.
   store::revision counted_version = 0;
   bool is_in_use = false;
+  /// It needs a successor, and none can be made.
+  bool lacks_successor = false;
   /// Times it was made anew in a row because it was dead.
   unsigned heals = 0;
   /// Why the last attempt failed; the next one is not before `next_try`.

@@ -5,7 +5,9 @@
 //   running   ─ it is to move ─ start it there → running (a class whose state can't be carried is drained first;
 //               if it has a scale, not before another one serves)
 //             ─ it is dead ─ stop → starting
-//             ─ its recipe changed, and another one serves → replacing
+//             ─ its recipe changed, and its successor serves → replacing (without one: while another one serves)
+//             ─ it is to move with its sessions, and its successor serves → draining
+//             ─ it is a successor, and not needed any more → ending
 //             ─ its class has another capacity → running, with that
 //   draining  ─ nothing crosses it → drained
 //   replacing ─ nothing crosses it ─ stop → starting
@@ -37,6 +39,11 @@ struct instance_view {
   bool is_needed = false;
   /// It serves, and no other instance of its class does that is to stay.
   bool serves_alone = false;
+  /// Of one that needs_successor(): the name of that, once all edges send flows to it; and whether one is to come.
+  std::string successor{};
+  bool awaits_successor = false;
+  /// Of a successor: the instance that it was made for is back, or will not be.
+  bool is_superfluous = false;
 
   [[nodiscard]] bool waits_for_flows() const noexcept { return !is_quiet && !is_dead && !is_overdue; }
 };
@@ -70,11 +77,28 @@ struct step {
   return vnf_class.stateful && vnf_class.transfer.take.empty();
 }
 
+/// Its paths go to a successor while it moves, and come back.
+[[nodiscard]] inline bool moves_by_successor(const model::vnf_instance& row, const model::vnf_class& vnf_class) noexcept {
+  return row.carries_sessions && is_drained_to_move(vnf_class);
+}
+
+/// Another instance is to start beside it, and to serve while it is made anew. @param recipe of the class.
+[[nodiscard]] inline bool needs_successor(const model::vnf_instance& row, const model::vnf_class& vnf_class,
+                                          std::uint64_t recipe) noexcept {
+  if (row.phase != model::instance_phase::running)
+    return false;
+  return row.next_node.empty() ? row.recipe != recipe : moves_by_successor(row, vnf_class);
+}
+
+/// The `last_error` of an outdated instance that has to go on serving.
+inline constexpr std::string_view no_room_for_successor =
+    "it is outdated, and no successor can start beside it; drain it, and then undo the drain";
+
 /// Then there is no next step unless it is dead. @param recipe of the class.
 [[nodiscard]] inline bool is_as_wished(const model::vnf_instance& row, const model::vnf_class& vnf_class,
                                        std::uint64_t recipe) noexcept {
   return row.phase == model::instance_phase::running && row.next_node.empty() && row.former_nodes.empty() &&
-         row.recipe == recipe && (!row.has_capacity_of_class || row.capacity == vnf_class.capacity);
+         row.recipe == recipe && !row.is_successor && (!row.has_capacity_of_class || row.capacity == vnf_class.capacity);
 }
 
 /// @param vnf_class of the instance, if it is still in the catalogue. @return nothing when all is as it should be.

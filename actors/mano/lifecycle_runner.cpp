@@ -35,11 +35,18 @@ void lifecycle_runner::advance(known_instance& instance) {
                     [this, name = instance.row.name](const model::lifecycle_reply& reply) {
                       if (reply.done)
                         instances_.confirm(name);
+                      // Only its edge knows that, and may be of a later release than when it made the instance.
+                      if (const auto* known = instances_.find(name);
+                          known != nullptr && reply.done && reply.done->carries_sessions != known->row.carries_sessions) {
+                        auto row = known->row;
+                        row.carries_sessions = reply.done->carries_sessions;
+                        return writer_.write(name, known->version, std::move(row));
+                      }
                       instances_.settle(name, reply.failure);
                     });
   }
   auto view = assessor_.view_of(instance);
-  view.is_quiet = view.is_quiet && !census_.holds_back(instance);
+  view.is_quiet = view.is_quiet && !census_.holds_back(instance, assessor_.is_crossed(instance));
   auto next = next_step(instance.row, view, vnf_class);
   if (!next)
     return;
@@ -76,6 +83,7 @@ void lifecycle_runner::carry_out(const known_instance& instance, const step& nex
     auto row = then;
     if (is_start) {
       row->rloc = reply.done->rloc;
+      row->carries_sessions = reply.done->carries_sessions;
       instances_.confirm(name);
     }
     writer_.write(name, version, std::move(row));
@@ -115,6 +123,7 @@ void lifecycle_runner::move(const known_instance& instance, const model::vnf_ins
         return instances_.settle(name, "at " + next.node + ": " + reply.failure);
       auto row = next;
       row.rloc = reply.done->rloc;
+      row.carries_sessions = reply.done->carries_sessions;
       if (reply.done->recipe != 0) // an earlier attempt may have made it
         row.recipe = reply.done->recipe;
       log_event(event_kind::change, spdlog::level::info, fmt::format("instance {} moves to {}", name, row.node));

@@ -171,7 +171,9 @@ void mano_actor::look() {
   moves_.decide();
   scaler_.call_off_moves_without_room();
   const bool scales = clock().now() - scaled_at_ >= scaling_period;
-  for (auto* instance : assessor_.begin_look(instances_, scales)) {
+  const auto restless = assessor_.begin_look(instances_, scales);
+  scaler_.add_successors(restless);
+  for (auto* instance : restless) {
     const bool was_changing = instance->is_changing();
     runner_.advance(*instance);
     if (!was_changing && instance->is_changing())

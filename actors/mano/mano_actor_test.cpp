@@ -457,11 +457,13 @@ TEST_CASE("two edges whose instances fail together do not pass a path back and f
 
 TEST_CASE("an instance that waits to be replaced takes flows again when the other one of its class ends or is away") {
   mano_world world;
-  (void)world.add_mano("a", two_firewalls());
+  auto settings = two_firewalls();
+  settings.classes[0].driver = "static"; // so it has no successors
+  (void)world.add_mano("a", settings);
   for (auto& [name, edge] : world.edges)
     edge.fast_path.counters->ports[9].flows_now.set(1);
   world.pass(8s);
-  auto changed = two_firewalls().classes[0];
+  auto changed = settings.classes[0];
   changed.setup = {"nft flush ruleset"};
   world.describe(model::keys::vnf_class("firewall"), model::encode(changed));
   world.pass(5s);

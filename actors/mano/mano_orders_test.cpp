@@ -623,10 +623,12 @@ TEST_CASE("a move that is tried again says what the instance was made from") {
   changed.setup = {"nft -f stricter"};
   world.describe(model::keys::vnf_class("firewall"), model::encode(changed));
   target.takes_state = true;
-  world.pass(15s);
+  for (int step = 0; step < 150 && world.instance("fw-1").node != "dc2"; ++step)
+    world.pass(100ms);
   REQUIRE(world.instance("fw-1").node == "dc2");
-  REQUIRE(target.starts == 1);
   CHECK(world.instance("fw-1").recipe == made_from);
+  world.pass(45s); // its census waits for an edge that is away
+  CHECK(world.instance("fw-1").recipe == model::recipe_of(changed));
 }
 
 TEST_CASE("a copy that is newer than its restored row ends though its edge keeps it busy") {
@@ -635,7 +637,7 @@ TEST_CASE("a copy that is newer than its restored row ends though its edge keeps
   world.pass(4s);
   const auto saved = world.instance("fw-1");
   world.edit("fw-1", [](auto& row) { row.next_node = "dc2"; });
-  world.pass(15s);
+  world.pass(45s); // its census waits for an edge that is away
   world.edit("fw-1", [&](auto& row) { row = saved; });
   for (auto passed = 0ms; passed < 15s; passed += 50ms) {
     for (auto& port : world.edges.at("dc2").fast_path.counters->ports)

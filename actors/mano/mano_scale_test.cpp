@@ -100,12 +100,16 @@ TEST_CASE("of a large class one instance of 32 is made anew at a time, or ended"
     settings.classes[0].setup = {"a later version"};
     change_class();
     world.pass(1s);
-    CHECK(serving() == 124);
-    for (int second = 0; second < 150 && starts() < 2UL * 128; ++second) {
+    CHECK(serving() == 132);
+    constexpr auto all_starts = 3UL * 128; // of each instance, of its successor, and of itself again
+    for (int second = 0; second < 300 && starts() < all_starts; ++second) {
       world.pass(1s);
-      REQUIRE(serving() >= 120); // and those that have just begun are not reported yet
+      REQUIRE(serving() >= 128);
+      REQUIRE(serving() <= 136); // and those that have just left are still reported
     }
-    CHECK(starts() == 2UL * 128);
+    world.pass(10s);
+    CHECK(starts() == all_starts);
+    CHECK(serving() == 128);
   }
   SECTION("ended") {
     settings.classes[0].scale = {122, 122, 50};

@@ -17,10 +17,25 @@ void write(schema::ServicePath::Builder out, const service_path& value) {
   out.setService(text(value.service));
   write(out.initInstances(static_cast<unsigned>(value.instances.size())), value.instances);
   out.setTenant(value.tenant);
+  if (value.handovers.empty())
+    return;
+  auto handovers = out.initHandovers(static_cast<unsigned>(value.handovers.size()));
+  for (unsigned i = 0; const auto& [position, heir, can_wait] : value.handovers) {
+    handovers[i].setCanWait(can_wait);
+    handovers[i].setPosition(position);
+    handovers[i++].setHeir(text(heir));
+  }
 }
 
 service_path read(schema::ServicePath::Reader in) {
-  return {in.getId(), read(in.getService()), read(in.getInstances()), in.getTenant()};
+  service_path out{in.getId(), read(in.getService()), read(in.getInstances()), in.getTenant()};
+  for (const auto each : in.getHandovers()) {
+    if (each.getPosition() >= out.instances.size() ||
+        std::ranges::contains(out.handovers, each.getPosition(), &path_handover::position))
+      throw malformed{};
+    out.handovers.push_back({each.getPosition(), read(each.getHeir()), each.getCanWait()});
+  }
+  return out;
 }
 
 void write(schema::FlowRecord::Builder out, const flow_record& value) {
@@ -32,11 +47,12 @@ void write(schema::FlowRecord::Builder out, const flow_record& value) {
   if (!value.subscriber.empty())
     out.setSubscriber(text(value.subscriber));
   out.setIsInbound(value.is_inbound);
+  out.setIsResumed(value.is_resumed);
 }
 
 flow_record read(schema::FlowRecord::Reader in) {
   return {read(in.getService()), read(in.getInitiator()),  in.getPath(),     read(in.getForward()),
-          in.getTenant(),        read(in.getSubscriber()), in.getIsInbound()};
+          in.getTenant(),        read(in.getSubscriber()), in.getIsInbound(), in.getIsResumed()};
 }
 
 void write(schema::Translation::Builder out, const translation& value) {

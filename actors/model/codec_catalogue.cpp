@@ -131,6 +131,8 @@ void write(schema::VnfClass::Builder out, const vnf_class& value) {
   out.setStatesPerSubscriber(value.per_subscriber.has_value());
   out.setPerSubscriber(value.per_subscriber.value_or(false));
   out.setHasSides(value.has_sides);
+  out.setStatesSessions(value.sessions.has_value());
+  out.setSessions(value.sessions.value_or(false));
   out.setMode(static_cast<std::uint8_t>(value.mode));
   out.setTranslations(text(value.translations));
   out.setStatesWholeFrames(value.whole_frames.has_value());
@@ -182,6 +184,8 @@ vnf_class read(schema::VnfClass::Reader in) {
   if (in.getStatesPerSubscriber())
     out.per_subscriber = in.getPerSubscriber();
   out.has_sides = in.getHasSides();
+  if (in.getStatesSessions())
+    out.sessions = in.getSessions();
   out.mode = static_cast<vnf_mode>(in.getMode());
   out.translations = read(in.getTranslations());
   if (in.getStatesWholeFrames())
@@ -212,6 +216,9 @@ void write(schema::VnfInstance::Builder out, const vnf_instance& value) {
   out.setIsScaled(value.is_scaled);
   out.setHasCapacityOfClass(value.has_capacity_of_class);
   out.setLastError(text(value.last_error));
+  out.setCarriesSessions(value.carries_sessions);
+  out.setIsSuccessor(value.is_successor);
+  out.setHeir(text(value.heir));
 }
 
 vnf_instance read(schema::VnfInstance::Reader in) {
@@ -221,7 +228,7 @@ vnf_instance read(schema::VnfInstance::Reader in) {
           read(in.getRloc()),     in.getCapacity(),       static_cast<instance_phase>(in.getPhase()),
           in.getGeneration(),     read(in.getNextNode()), read(in.getFormerNodes()),
           in.getRecipe(),         in.getIsScaled(),       in.getHasCapacityOfClass(),
-          read(in.getLastError())};
+          read(in.getLastError()), in.getCarriesSessions(), in.getIsSuccessor(), read(in.getHeir())};
 }
 
 void write(schema::PolicyParameters::Builder out, const policy::settings& value) {

@@ -36,6 +36,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   check<service_path>(in);
   check<flow_record>(in);
   check<translation>(in);
+  check<session>(in);
   check<instance_status>(in);
   check<class_digest>(in);
   check<link_state>(in);

@@ -4,6 +4,7 @@
 
 #include "actors/model/central_decision.hpp"
 #include "actors/model/codec.hpp"
+#include "actors/model/session.hpp"
 
 #include <tuple>
 
@@ -66,7 +67,11 @@ inline auto all() {
   fw1.former_nodes = {"dc3", "dc4"};
   fw1.recipe = 0x1234'5678'9abc'def0;
   fw1.last_error = "out of memory";
-  fw1.is_scaled = fw1.has_capacity_of_class = true;
+  fw1.is_scaled = fw1.has_capacity_of_class = fw1.carries_sessions = fw1.is_successor = true;
+  fw1.heir = "fw-2";
+  firewall.sessions = false;
+  const connection entry{{tuple, 3}, {tuple.reversed(), 4}, 14,  std::chrono::seconds{300}, 42, tcp_state::fin_wait, {7, 9},
+                         std::string(16, 'l'), "ftp", tuple, {{1, 2, 3, 4, 5, 6}}};
   return std::tuple{
       firewall,
       fw1,
@@ -74,8 +79,9 @@ inline auto all() {
       scripted_web(),
       chain_question{"web", 77, {{tuple, "inet-edge", true}, {tuple.reversed()}}, {"dc2"}, 12, true},
       chain_answer{{{{"fw-1", "-"}, "", "by lot", "mine.lua:1: no"}, {{}, "firewall"}}},
-      service_path{0xabcdee, "web", {"fw-1", "opt-2"}, 7},
-      flow_record{"web", "sub-edge", 0xabcdee, tuple, 7},
+      service_path{0xabcdee, "web", {"fw-1", "opt-2"}, 7, {{1, "opt-3"}}},
+      flow_record{"web", "sub-edge", 0xabcdee, tuple, 7, "kim", true, true},
+      session{"firewall", 77, "fw-2", 7, tuple, 1234, 0xabcdee, 3, entry},
       translation{"nat-1", "dc1", 0xabcdee, 7, tuple.reversed(), tuple},
       translation{"nat-1", "dc1", 0xabcdee, 7, tuple},
       instance_status{"fw-1", "firewall", 3, 9, true, 100, 12345, 678910, 1.5, 0.25, 4096, "not running"},

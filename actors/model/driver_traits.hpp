@@ -32,11 +32,13 @@ struct driver_traits {
   bool runs_containers = false;
   /// The image is a disk. The class may have `kernel`, `initrd` and `kernel_arguments`.
   bool boots = false;
+  /// The kernel of the edge forwards for it, so its connections are in a conntrack that the edge can read and write.
+  bool has_conntrack = false;
 };
 
 inline constexpr std::array known_drivers{
     driver_traits{
-        .name = "netns", .summary = "a network namespace that forwards", .runs_commands = true, .can_scale = true},
+        .name = "netns", .summary = "a network namespace that forwards", .runs_commands = true, .can_scale = true, .has_conntrack = true},
     driver_traits{.name = "process",
                   .summary = "a program in a namespace",
                   .takes_command = true,
@@ -49,7 +51,7 @@ inline constexpr std::array known_drivers{
                   .runs_commands = true,
                   .can_scale = true,
                   .runs_images = true,
-                  .runs_containers = true},
+                  .runs_containers = true, .has_conntrack = true},
     driver_traits{.name = "vm", .summary = "a virtual machine", .can_scale = true, .runs_images = true, .boots = true},
     driver_traits{.name = "memif",
                   .summary = "a DPDK program on shared memory",

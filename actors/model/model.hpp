@@ -160,6 +160,9 @@ struct vnf_class {
   std::optional<bool> per_subscriber{};
   /// Whether it takes `in` for the inside and `out` for the outside, as a firewall does.
   bool has_sides = true;
+  /// Whether its conntrack entries are carried to other instances (session.hpp). Absent: if it is stateful, and the
+  /// kernel alone.
+  std::optional<bool> sessions{};
 
   [[nodiscard]] bool is_per_subscriber() const noexcept { return per_subscriber.value_or(rewrites); }
 
@@ -218,6 +221,12 @@ struct vnf_instance {
   bool has_capacity_of_class = false;
   /// Why it last failed to start, or was made anew. It stays when the instance works again.
   std::string last_error{};
+  /// Its edge keeps its sessions in the store, so its paths can go to another instance with their connections.
+  bool carries_sessions = false;
+  /// The MANO has made it to serve while `heir` is replaced or moves, and ends it afterwards.
+  bool is_successor = false;
+  /// The instance that is to get its paths, if it can take them.
+  std::string heir{};
 
   /// Whether new flows may be sent to it.
   [[nodiscard]] bool takes_flows() const noexcept { return phase == instance_phase::running; }
@@ -285,6 +294,17 @@ inline constexpr std::string_view not_crossed = "-";
   return on_path != bypassed && on_path != not_crossed;
 }
 
+/// The instance at `position` of a path is to make way for `heir`. The heir's edge restores the sessions first, and
+/// then changes the path.
+struct path_handover {
+  std::uint32_t position = 0;
+  std::string heir;
+  /// The instance still forwards, so the path stays with it until the heir has a tag for it.
+  bool can_wait = false;
+
+  bool operator==(const path_handover&) const = default;
+};
+
 /// A chain of instances under an id (table `paths`): for each class of the service one, `bypassed` or `not_crossed`.
 struct service_path {
   path_id id = 0;
@@ -292,7 +312,16 @@ struct service_path {
   std::vector<std::string> instances;
   /// Whose flows take it.
   tenant_id tenant = 0;
+  /// At most one for each position.
+  std::vector<path_handover> handovers{};
 
+  /// `instances`, and then the heirs.
+  [[nodiscard]] std::vector<std::string> names() const {
+    auto out = instances;
+    for (const auto& each : handovers)
+      out.push_back(each.heir);
+    return out;
+  }
   bool operator==(const service_path&) const = default;
 };
 
@@ -309,6 +338,8 @@ struct flow_record {
   std::string subscriber{};
   /// It was begun from outside (inbound::chain): `forward` is the direction of its replies.
   bool is_inbound = false;
+  /// The flow ran before this row was written, as after a failover or a reload: the row's version is not its first.
+  bool is_resumed = false;
 
   bool operator==(const flow_record&) const = default;
 };

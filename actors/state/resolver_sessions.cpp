@@ -65,7 +65,7 @@ void resolver_sessions::unsubscribe(session& from, const topic& wanted, std::uin
 // NOLINTNEXTLINE(misc-no-recursion): the same.
 void resolver_sessions::add_instances(session& to, const row_value& path) {
   if (const auto* chain = std::get_if<model::service_path>(&path))
-    for (const auto& name : chain->instances)
+    for (const auto& name : chain->names())
       if (model::is_instance(name) && ++to.instances[name] == 1)
         subscribe(to, topic::instance(name), named_by_paths);
 }
@@ -73,7 +73,7 @@ void resolver_sessions::add_instances(session& to, const row_value& path) {
 // NOLINTNEXTLINE(misc-no-recursion): the same.
 void resolver_sessions::remove_instances(session& from, const row_value& path) {
   if (const auto* chain = std::get_if<model::service_path>(&path))
-    for (const auto& name : chain->instances)
+    for (const auto& name : chain->names())
       if (model::is_instance(name) && --from.instances.at(name) == 0) {
         from.instances.erase(name);
         unsubscribe(from, topic::instance(name), named_by_paths);

@@ -69,7 +69,7 @@ std::vector<topic> topics_of(const store::entry& row, const row_value& value) {
       out.push_back(topic::mappings_found(row.lease));
   } else if (const auto* path = std::get_if<model::service_path>(&value)) {
     out = {topic::named(topic::kind::path, row.key), topic::paths_of(path->service)};
-    for (const auto& name : path->instances)
+    for (const auto& name : path->names())
       if (name != model::not_crossed)
         out.push_back(topic::paths_across(name));
   } else if (const auto* instance = std::get_if<model::vnf_instance>(&value)) {

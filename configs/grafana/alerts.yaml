@@ -91,6 +91,20 @@ groups:
         annotations:
           summary: "{{ $labels.node }} loses flow records"
           description: "Check that the collectors run, and that the node reaches them."
+      - alert: GlocalSessionsLost
+        expr: increase(glocal_sessions_lost_total[5m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Connections broke when instances of {{ $labels.node }} took them over"
+          description: "Its conntrack table may be full: raise net.netfilter.nf_conntrack_max."
+      - alert: GlocalSessionsNotStored
+        expr: >-
+          min_over_time(glocal_sessions_waiting[2m]) > 5000 or increase(glocal_sessions_store_failures_total[2m]) > 10
+          or increase(glocal_vnf_conntrack_events_lost_total[2m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Connections through {{ $labels.node }} would not outlive their instances"
+          description: "The store is slow, or the instances get a flood of connections. See glocal store status."
       - alert: GlocalCertificateExpires
         expr: glocal_node_certificate_expiry_timestamp_seconds - time() < 30 * 86400
         labels: {severity: warning}

@@ -7,6 +7,7 @@
 #include "base/log.hpp"
 #include "node/api/actor_trace.hpp"
 #include "node/api/flow_api.hpp"
+#include "node/api/session_api.hpp"
 #include "node/api/lisp_api.hpp"
 #include "node/api/store_api.hpp"
 #include "node/api/store_caller.hpp"
@@ -208,6 +209,7 @@ api_handlers make_api(caf::actor_system& system, runtime::transport transport, s
   };
   add_store_api(out, system, *via, slot_count, rights);
   add_flow_api(out, caller, flow_key);
+  add_session_api(out, caller, flow_key);
   if (shared->self.has(role::store) && !shared->store_is_etcd)
     add_flow_search_api(out, system, caller, slot_count);
   if (shared->store_is_etcd) {

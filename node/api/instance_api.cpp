@@ -13,6 +13,7 @@
 #include <algorithm>
 #include <map>
 #include <memory>
+#include <set>
 #include <utility>
 
 namespace glocal::node {
@@ -90,9 +91,9 @@ bool has_stand_in(const model::vnf_instance& row, const model::vnf_class& of, co
 
 /// One that is drained before it moves takes no new flows until its last has ended, which may be never.
 void require_stand_in(const model::vnf_instance& row, const model::vnf_class& of, const catalogue& now) {
-  if (mano::is_drained_to_move(of) && row.takes_flows() && !has_stand_in(row, of, now))
+  if (mano::is_drained_to_move(of) && !row.carries_sessions && row.takes_flows() && !has_stand_in(row, of, now))
     throw api_refusal{409, "'" + row.name +
-                               "' must be drained before it moves, as its class has no 'transfer', and no " +
+                               "' must be drained before it moves, as it has neither sessions nor 'transfer', and no " +
                                "other instance would take new flows; start one, or drain this one first"};
 }
 
@@ -102,8 +103,13 @@ public:
       : store_{system, std::move(transport)}, config_{config} {}
 
   api_answer list() const {
-    const auto rows = store_.read_tables({store::table::status});
+    const auto rows = store_.read_tables({store::table::status, store::table::digests});
     const auto now = read();
+    std::set<std::string> offered;
+    for (const auto& entry : rows.back())
+      if (const auto digest = model::decode<model::class_digest>(entry.value))
+        for (const auto& candidate : digest->candidates)
+          offered.insert(candidate.instance);
     std::map<std::string, model::instance_status> seen;
     for (const auto& entry : rows.front())
       if (auto status = model::decode<model::instance_status>(entry.value))
@@ -116,12 +122,20 @@ public:
                        {"phase", to_string(each.phase)},
                        {"moves_to", each.next_node},
                        {"leaves", each.former_nodes},
-                       {"made_for_scale", each.is_scaled},
+                       {"made_for_scale", each.is_scaled && !each.is_successor},
+                       {"successor_of", each.is_successor ? each.heir : ""},
+                       {"carries_sessions", each.carries_sessions},
+                       {"gets_new_flows", offered.contains(each.name)},
                        {"outdated", is_outdated(each, class_of(each, now))},
                        {"namespace", vnf_namespace(each.name, each.generation)},
                        {"last_error", each.last_error}};
-      if (const auto* its = class_of(each, now); its != nullptr && its->rewrites)
+      const auto* its = class_of(each, now);
+      if (its != nullptr && its->rewrites)
         row["rewrites"] = true;
+      if (its != nullptr && its->stateful && !each.carries_sessions)
+        row["waits_for_flows"] = true;
+      if (each.last_error == mano::no_room_for_successor)
+        row["lacks_successor"] = true;
       // Of one that is made anew the store still has the last word of the former.
       if (const auto status = seen.find(each.name); status != seen.end() && each.phase != instance_phase::starting)
         row.update({{"healthy", status->second.healthy},

@@ -223,6 +223,8 @@ void check_driver(const yaml_field& in, model::vnf_class& out) {
     allow(which, &traits::boots);
   check_images(in, out);
   allow("translations", &traits::runs_commands);
+  if (out.sessions == true)
+    allow("sessions", &traits::has_conntrack);
 }
 
 /// A mirror is beside the way: packets neither come back from it nor wait for it.
@@ -338,6 +340,10 @@ const syntax<model::vnf_class>& vnf_class_keys() {
                "Whether all flows of a subscriber cross [one instance](subscribers.md#one-instance-for-a-subscriber), "
                "whatever the policy.",
                if_absent("true with `rewrites`")},
+              {"sessions", &self::sessions, optional_of(boolean()),
+               "With " + drivers_that(&traits::has_conntrack, "`") +
+                   ": whether its conntrack entries are [carried to other instances](sessions.md).",
+               if_absent("true with `netns` if it is stateful, has no `transfer`, and no process runs")},
               {"sides", &self::has_sides, boolean(),
                "Whether it takes `in` for the inside; if not, services may cross it in opposite senses."},
               {"whole_frames", &self::whole_frames, optional_of(boolean()),

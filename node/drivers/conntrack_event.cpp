@@ -29,6 +29,11 @@ public:
 
   [[nodiscard]] conntrack_attributes nested(std::uint16_t type) const { return conntrack_attributes{payloads_[type]}; }
 
+  [[nodiscard]] std::string_view bytes(std::uint16_t type) const {
+    return {reinterpret_cast<const char*>(payloads_[type].data()), payloads_[type].size()};
+  }
+  [[nodiscard]] bool has(std::uint16_t type) const { return !payloads_[type].empty(); }
+
   /// 0 unless it is there with that size.
   template <class Number>
   [[nodiscard]] Number number(std::uint16_t type) const {
@@ -82,10 +87,11 @@ std::optional<five_tuple> tuple_in(const conntrack_attributes& whole, const fami
   return five_tuple{*source, *destination, id, id, protocol};
 }
 
+constexpr std::size_t headers_bytes = sizeof(nlmsghdr) + sizeof(nfgenmsg);
+
 } // namespace
 
 std::optional<conntrack_event> read_conntrack_event(std::span<const std::byte> message) {
-  constexpr std::size_t headers_bytes = sizeof(nlmsghdr) + sizeof(nfgenmsg);
   const auto* header = reinterpret_cast<const nlmsghdr*>(message.data());
   if (message.size() < headers_bytes || header->nlmsg_len < headers_bytes || header->nlmsg_len > message.size())
     return std::nullopt;
@@ -97,14 +103,55 @@ std::optional<conntrack_event> read_conntrack_event(std::span<const std::byte> m
 
   const auto& names = family == AF_INET ? ipv4_attributes : ipv6_attributes;
   const conntrack_attributes all{message.first(header->nlmsg_len).subspan(headers_bytes)};
-  const auto of_reply = all.nested(CTA_TUPLE_REPLY);
-  const auto original = tuple_in(all.nested(CTA_TUPLE_ORIG), names, names.echo_request);
+  const auto of_original = all.nested(CTA_TUPLE_ORIG), of_reply = all.nested(CTA_TUPLE_REPLY);
+  const auto original = tuple_in(of_original, names, names.echo_request);
   const auto reply = tuple_in(of_reply, names, names.echo_reply);
   if (!original || !reply || original->protocol != reply->protocol)
     return std::nullopt;
   // A zone of one direction stands in that direction's tuple.
-  const auto zone = std::max(all.number<std::uint16_t>(CTA_ZONE), of_reply.number<std::uint16_t>(CTA_TUPLE_ZONE));
-  return conntrack_event{{*original, *reply, all.number<std::uint32_t>(CTA_ID), zone}, kind == IPCTNL_MSG_CT_DELETE};
+  const auto zone_of = [&](const conntrack_attributes& tuple) {
+    return std::max(all.number<std::uint16_t>(CTA_ZONE), tuple.number<std::uint16_t>(CTA_TUPLE_ZONE));
+  };
+  conntrack_entry entry{*original,
+                        *reply,
+                        all.number<std::uint32_t>(CTA_ID),
+                        zone_of(of_reply),
+                        zone_of(of_original),
+                        all.number<std::uint32_t>(CTA_MARK),
+                        std::chrono::seconds{all.number<std::uint32_t>(CTA_TIMEOUT)}};
+  if (const auto tcp = all.nested(CTA_PROTOINFO).nested(CTA_PROTOINFO_TCP); tcp.has(CTA_PROTOINFO_TCP_STATE))
+    entry.state = static_cast<model::tcp_state>(tcp.number<std::uint8_t>(CTA_PROTOINFO_TCP_STATE));
+  return conntrack_event{entry, kind == IPCTNL_MSG_CT_DELETE};
+}
+
+std::optional<model::connection> read_connection(std::span<const std::byte> message) {
+  const auto event = read_conntrack_event(message);
+  if (!event)
+    return std::nullopt;
+  const auto& entry = event->entry;
+  const conntrack_attributes all{
+      message.first(reinterpret_cast<const nlmsghdr*>(message.data())->nlmsg_len).subspan(headers_bytes)};
+  const auto tcp = all.nested(CTA_PROTOINFO).nested(CTA_PROTOINFO_TCP);
+  const auto helper = all.nested(CTA_HELP).bytes(CTA_HELP_NAME);
+  model::connection out{{entry.original, entry.original_zone},
+                        {entry.reply, entry.reply_zone},
+                        all.number<std::uint32_t>(CTA_STATUS),
+                        entry.timeout,
+                        entry.mark,
+                        entry.state.value_or(model::tcp_state::none),
+                        {tcp.number<std::uint8_t>(CTA_PROTOINFO_TCP_WSCALE_ORIGINAL),
+                         tcp.number<std::uint8_t>(CTA_PROTOINFO_TCP_WSCALE_REPLY)},
+                        std::string{all.bytes(CTA_LABELS)},
+                        std::string{helper.substr(0, helper.find('\0'))}};
+  const auto& names = entry.original.source.is_v4() ? ipv4_attributes : ipv6_attributes;
+  out.master = tuple_in(all.nested(CTA_TUPLE_MASTER), names, names.echo_request);
+  if (all.has(CTA_SEQ_ADJ_ORIG)) {
+    auto* next = out.sequence_shifts.emplace().data();
+    for (const auto& way : {all.nested(CTA_SEQ_ADJ_ORIG), all.nested(CTA_SEQ_ADJ_REPLY)})
+      for (const auto type : {CTA_SEQADJ_CORRECTION_POS, CTA_SEQADJ_OFFSET_BEFORE, CTA_SEQADJ_OFFSET_AFTER})
+        *next++ = way.number<std::uint32_t>(static_cast<std::uint16_t>(type));
+  }
+  return out;
 }
 
 } // namespace glocal::node

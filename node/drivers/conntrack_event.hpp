@@ -4,6 +4,7 @@
 //
 // Threading: any thread.
 
+#include "actors/model/session.hpp"
 #include "base/net.hpp"
 
 #include <cstddef>
@@ -20,18 +21,26 @@ struct conntrack_entry {
   std::uint32_t id = 0;
   /// In which `reply` is unique.
   std::uint16_t reply_zone = 0;
+  std::uint16_t original_zone = 0;
+  std::uint32_t mark = 0;
+  /// An event of a change has these only if they are what has changed.
+  std::chrono::seconds timeout{0};
+  std::optional<model::tcp_state> state{};
 
   bool operator==(const conntrack_entry&) const = default;
 };
 
 struct conntrack_event {
   conntrack_entry entry;
-  /// Or else it has begun, or is part of a dump.
+  /// Or else it has begun or changed, or is part of a dump.
   bool has_ended = false;
 };
 
 /// Nothing unless it is a whole message about an entry of IPv4 or IPv6; of ICMP only echoes count.
 /// @param message with its netlink header, and aligned as that.
 [[nodiscard]] std::optional<conntrack_event> read_conntrack_event(std::span<const std::byte> message);
+
+/// The same for the answer to a question about one entry, which has all of it.
+[[nodiscard]] std::optional<model::connection> read_connection(std::span<const std::byte> message);
 
 } // namespace glocal::node

@@ -18,8 +18,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const auto bytes = std::as_bytes(std::span{data, size});
   const std::vector aligned(bytes.begin(), bytes.end());
   if (const auto event = node::read_conntrack_event(aligned)) {
-    const auto& [original, reply, id, zone] = event->entry;
-    if (original.protocol != reply.protocol || original.source.family != reply.destination.family)
+    const auto &original = event->entry.original, &reply = event->entry.reply;
+    if (original.protocol != reply.protocol || original.source.family != reply.destination.family ||
+        node::read_connection(aligned).value().original.tuple != original)
       std::abort();
   }
   return 0;

@@ -95,6 +95,10 @@ int conntrack_follower::open_sockets() {
         option{NETLINK_ADD_MEMBERSHIP, NFNLGRP_CONNTRACK_DESTROY}})
     if (::setsockopt(events_.get(), SOL_NETLINK, name, &value, sizeof value) != 0)
       return errno;
+  const int changes = NFNLGRP_CONNTRACK_UPDATE;
+  if (settings_.follows_changes &&
+      ::setsockopt(events_.get(), SOL_NETLINK, NETLINK_ADD_MEMBERSHIP, &changes, sizeof changes) != 0)
+    return errno;
   return 0;
 }
 

@@ -25,6 +25,7 @@ class conntrack_listener {
 public:
   virtual ~conntrack_listener() = default;
 
+  /// With `follows_changes` also when its state, its mark or its labels have changed.
   virtual void began(const conntrack_entry& entry) = 0;
   virtual void ended(const conntrack_entry& entry) = 0;
   /// An entry that is not listed between these two has ended.
@@ -38,6 +39,8 @@ struct conntrack_follower_settings {
   int buffer_bytes = largest_receive_buffer_bytes;
   /// A dump of a full table takes some tenths of a second, and a flood would ask for one after the other.
   std::chrono::milliseconds between_dumps{1000};
+  /// A TCP connection then makes seven events, not two.
+  bool follows_changes = false;
 };
 
 class conntrack_follower {

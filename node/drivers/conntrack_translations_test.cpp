@@ -1,6 +1,7 @@
 // Needs namespaces: re-executes itself in new user, mount and network namespaces, so it has an ordinary user's rights.
 #include "node/drivers/conntrack_translations.hpp"
 
+#include "node/drivers/conntrack_sessions.hpp"
 #include "node/drivers/named_namespace.hpp"
 #include "node/process.hpp"
 #include "tests/support/own_namespaces.hpp"
@@ -8,6 +9,7 @@
 #include <catch2/catch.hpp>
 
 #include <format>
+#include <future>
 
 namespace glocal::node {
 namespace {
@@ -219,6 +221,59 @@ TEST_CASE("a question says why conntrack can't be followed, and tries again") {
   nat.send("udp", 4000, 9);
   CHECK(originals_in(translations.ask({nat.outside("udp", 7000, 9)}).value().pairs) ==
         tuples{nat.inside("udp", 4000, 9)});
+}
+
+TEST_CASE("a restored entry is the same in all that is stored of it, and keeps its translation from others") {
+  const loopback_nat nat{GENERATE(false, true)};
+  std::atomic<std::uint64_t> lost = 0;
+  const auto sessions = conntrack_sessions::open(loopback_nat::name, {}, lost).value();
+  auto editor = conntrack_editor::open(loopback_nat::name).value();
+  const auto edit = [&](actors::session_edits edits) {
+    std::promise<std::vector<bool>> done;
+    sessions->edit(std::move(edits), [&](std::vector<bool> taken) { done.set_value(std::move(taken)); });
+    return done.get_future().get();
+  };
+  const auto original_of = [&](const model::zoned_tuple& tuple) {
+    const auto found = editor.find({&tuple, 1}).front();
+    return found ? to_string(found->original.tuple) : "none";
+  };
+  const model::zoned_tuple reply{nat.outside("udp", 7000, 9).reversed()};
+
+  SECTION("all attributes") {
+    const model::connection master{.original = {nat.inside("tcp", 4000, 21), 7},
+                                   .reply = {nat.outside("tcp", 7001, 2121).reversed(), 0},
+                                   .timeout = std::chrono::hours{200},
+                                   .mark = 42,
+                                   .state = model::tcp_state::close_wait,
+                                   .window_scales = {7, 9},
+                                   .sequence_shifts = {{1000, 2, 4, 2000, 0, 1}}};
+    REQUIRE(edit({.restored = {master}}) == std::vector{true});
+    auto found = editor.find({&master.original, 1}).front().value();
+    CHECK(master.timeout - std::exchange(found.timeout, master.timeout) < std::chrono::minutes{1});
+    found.status = 0;
+    CHECK(found == master);
+  }
+  SECTION("a reservation holds the only port until it is released, and gives way to its session") {
+    (void)edit({.reserved = {reply}});
+    const auto try_port = [&](int port) {
+      (void)run_checked({.argv = {"nsenter", "--net=" + namespace_path(loopback_nat::name), "python3", "-c",
+                                  std::format("import socket; s = socket.socket(socket.AF_INET{}, socket.SOCK_DGRAM); "
+                                              "s.bind(('{}', {})); s.sendto(b'x', ('{}', 9))",
+                                              reply.tuple.source.is_v4() ? "" : "6",
+                                              to_string(nat.inside("udp", port, 9).source), port,
+                                              to_string(reply.tuple.source))}});
+      return original_of(reply) == to_string(nat.inside("udp", port, 9));
+    };
+    CHECK(!try_port(4001));
+    const model::connection own{{nat.inside("udp", 4002, 9)}, reply, 0, std::chrono::seconds{100}};
+    const model::connection other{{nat.inside("udp", 4003, 9)}, reply, 0, std::chrono::seconds{100}};
+    CHECK(edit({.restored = {own, other}}) == std::vector{true, false});
+    (void)edit({.erased = {own.original}});
+    CHECK(!try_port(4004));
+    (void)edit({.released = {reply}});
+    CHECK(try_port(4005));
+  }
+  sessions->close();
 }
 
 } // namespace glocal::node

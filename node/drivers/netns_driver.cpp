@@ -575,6 +575,11 @@ bool netns_driver::alive(std::string_view name) const {
          std::ranges::all_of(mine->leaders, [&](int pid) { return runs_in(pid, mine->sandbox); });
 }
 
+bool netns_driver::is_kernel_alone(std::string_view name) const {
+  const auto mine = read_record(record_path(records_, name));
+  return mine && mine->processes.empty();
+}
+
 process_usage netns_driver::usage(std::string_view name) const {
   process_usage out;
   const auto mine = read_record(record_path(records_, name));

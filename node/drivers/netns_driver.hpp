@@ -51,6 +51,7 @@ public:
   /// Whether the instance's namespace and the processes its setup left running are still there, and both arms have
   /// carrier. Cost: a few file reads, no process.
   [[nodiscard]] bool alive(std::string_view name) const override;
+  [[nodiscard]] bool is_kernel_alone(std::string_view name) const override;
   /// Cost: as alive().
   [[nodiscard]] process_usage usage(std::string_view name) const override;
 

@@ -159,6 +159,8 @@ public:
                                                                        std::chrono::milliseconds /*time*/) const {
     return host_error("the driver of instance " + std::string{name} + " cannot run commands inside it");
   }
+  /// Whether a started instance is the kernel alone: its commands have left no process.
+  [[nodiscard]] virtual bool is_kernel_alone(std::string_view /*name*/) const { return false; }
   /// Zeros where the backend does not measure it.
   [[nodiscard]] virtual process_usage usage(std::string_view /*name*/) const { return {}; }
 

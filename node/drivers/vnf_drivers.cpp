@@ -1,10 +1,12 @@
 #include "node/drivers/vnf_drivers.hpp"
 
 #include "actors/model/codec.hpp"
+#include "actors/model/driver_traits.hpp"
 #include "base/log.hpp"
 #include "base/os/net_device.hpp"
 #include "dataplane/southbound/path_program.hpp"
 #include "node/config/config_names.hpp"
+#include "node/drivers/conntrack_sessions.hpp"
 #include "node/drivers/conntrack_translations.hpp"
 #include "node/drivers/function_log.hpp"
 #include "node/drivers/image_driver.hpp"
@@ -144,6 +146,11 @@ vnf_drivers::vnf_drivers(const cluster_config& config, const std::filesystem::pa
                                             file_rules_of(config, host.directories))},
       backends_{make_backends(records, filter, sandboxes_of(config, host, records), images_)} {}
 
+vnf_drivers::~vnf_drivers() {
+  for (const auto& [instance, sessions] : sessions_) // their keeper may hold them for longer
+    sessions->close();
+}
+
 std::string vnf_drivers::arm_settings() const {
   return "mtu " + std::to_string(mtu_) + " ipv4 " + to_string(prefixes_.ipv4) +
          (has_ipv6_ ? " ipv6 " + to_string(prefixes_.ipv6) : "");
@@ -221,7 +228,19 @@ void vnf_drivers::note_started(const instance_spec& spec, const started_instance
   auto conntrack = has_namespace && spec.vnf_class.rewrites && spec.translations.empty()
                        ? std::make_shared<conntrack_translations>(started.network_namespace, lost_conntrack_events_)
                        : nullptr;
+  std::shared_ptr<conntrack_sessions> sessions;
+  if (const auto& of = spec.vnf_class;
+      has_namespace && model::traits_of_driver(of.driver).has_conntrack && of.stateful &&
+      of.sessions.value_or(of.driver == "netns" && of.mode != model::vnf_mode::mirror && of.transfer.take.empty() &&
+                           backend_of(spec.name)->is_kernel_alone(spec.name))) {
+    if (auto opened = conntrack_sessions::open(started.network_namespace, prefixes_, lost_conntrack_events_))
+      sessions = std::move(*opened);
+    else
+      spdlog::warn("the connections of instance {} will not outlive it: {}", spec.name, opened.error());
+  }
   const std::lock_guard lock{mutex_};
+  if (sessions)
+    sessions_[spec.name] = std::move(sessions);
   auto& its = slots_[spec.name];
   its.translations = has_namespace ? spec.translations : "";
   its.is_mirror = spec.mode == model::vnf_mode::mirror;
@@ -235,10 +254,19 @@ std::shared_ptr<conntrack_translations> vnf_drivers::conntrack_of(const std::str
   return found == conntracks_.end() ? nullptr : found->second;
 }
 
-void vnf_drivers::stop_following(const std::string& instance) {
-  const auto outlives_lock = conntrack_of(instance);
+std::shared_ptr<actors::session_table> vnf_drivers::sessions_of(const std::string& instance) const {
   const std::lock_guard lock{mutex_};
-  conntracks_.erase(instance);
+  const auto found = sessions_.find(instance);
+  return found == sessions_.end() ? nullptr : found->second;
+}
+
+void vnf_drivers::stop_following(const std::string& instance) {
+  std::unique_lock lock{mutex_};
+  const auto translations = conntracks_.extract(instance);
+  const auto sessions = sessions_.extract(instance);
+  lock.unlock();
+  if (sessions)
+    sessions.mapped()->close();
 }
 
 vnf_drivers::slot vnf_drivers::slot_of(const std::string& instance) const {

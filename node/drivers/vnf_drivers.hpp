@@ -26,6 +26,7 @@
 
 namespace glocal::node {
 
+class conntrack_sessions;
 class conntrack_translations;
 class host_filter;
 class image_store;
@@ -44,6 +45,7 @@ public:
   /// @param records where drivers record what they own. @param filter for the interfaces of static instances.
   vnf_drivers(const cluster_config& config, const std::filesystem::path& records,
               const std::shared_ptr<host_filter>& filter, const hosting_node& host = {});
+  ~vnf_drivers() override;
 
   /// Of what an earlier process left, keeps for take_survivors() what is whole and fits the cluster file, and stops the
   /// rest. Before anything is started. @error text for the operator.
@@ -66,6 +68,7 @@ public:
                                                        const std::string& input) override;
   [[nodiscard]] expected<actors::translation_report, std::string>
   translations(const std::string& instance, const std::vector<five_tuple>& translated) override;
+  [[nodiscard]] std::shared_ptr<actors::session_table> sessions_of(const std::string& instance) const override;
   [[nodiscard]] std::uint64_t lost_conntrack_events() const override { return lost_conntrack_events_; }
   [[nodiscard]] bool alive(const std::string& instance) const override;
   /// Also keeps the instance's log from growing.
@@ -99,7 +102,7 @@ private:
   /// differ within a node.
   [[nodiscard]] slot take_slot(const std::string& instance, const vnf_backend& backend);
   void release_slot(const std::string& instance);
-  /// Completes the slot of an instance that has started, and follows its conntrack if translations come from there.
+  /// Completes the slot of an instance that has started, and follows its conntrack if translations or sessions come from there.
   void note_started(const instance_spec& spec, const started_instance& started);
   /// Null unless it is followed.
   [[nodiscard]] std::shared_ptr<conntrack_translations> conntrack_of(const std::string& instance) const;
@@ -128,6 +131,7 @@ private:
   std::map<std::string, slot> slots_;
   /// Not in the slots: whoever drops the last copy waits for a thread.
   std::map<std::string, std::shared_ptr<conntrack_translations>> conntracks_;
+  std::map<std::string, std::shared_ptr<conntrack_sessions>> sessions_;
   /// Instances that are being started or stopped.
   std::set<std::string> in_hand_;
   std::condition_variable handed_back_;

@@ -4,6 +4,7 @@
 #include "actors/edge/agent/switch_agent.hpp"
 #include "actors/edge/service/edge_controller.hpp"
 #include "actors/edge/service/locator_keeper.hpp"
+#include "actors/edge/sessions/session_keeper.hpp"
 #include "actors/edge/steering/instance_mover.hpp"
 #include "actors/edge/steering/link_prober.hpp"
 #include "actors/edge/steering/path_keeper.hpp"
@@ -269,6 +270,18 @@ std::vector<runtime::child_spec> edge_children(edge_surroundings in) {
   add(actors::edge_names::translation_keeper(name), [here](caf::local_actor& parent, const caf::actor&) {
     const actors::translation_keeper_settings settings{here->self.name, here->lease, here->has_threads};
     return parent.spawn<actors::translation_keeper>(settings, here->driver, here->client(), here->directory);
+  });
+  add(actors::edge_names::session_keeper(name), [here](caf::local_actor& parent, const caf::actor&) {
+    // As long as a silent connection keeps its flow, and far longer than between two renewals.
+    const std::chrono::milliseconds ttl = here->config.flow.established_timeout;
+    const actors::session_keeper_settings settings{
+        .node = here->self.name,
+        .lease = store::node_lease(here->self.name, store::lease_use::sessions, here->lease),
+        .lease_ttl = std::clamp<std::chrono::milliseconds>(ttl, 10min, store::limits::longest_ttl),
+        .projection = here->config.flow.key,
+        .tags = here->kept.tags,
+        .rules = here->session_rules};
+    return parent.spawn<actors::session_keeper>(settings, here->driver, here->client(), here->directory);
   });
   add(actors::edge_names::vnf_host(name), [here](caf::local_actor& parent, caf::actor supervisor) {
     actors::vnf_host_settings settings;

@@ -1,6 +1,7 @@
 #pragma once
 // The actors of one edge, as its cluster file wants them: the same on a running node and in a replay.
 
+#include "actors/edge/sessions/session_rules.hpp"
 #include "actors/edge/shared/edge_offers.hpp"
 #include "actors/edge/shared/edge_sets.hpp"
 #include "actors/edge/shared/left_rows.hpp"
@@ -73,6 +74,7 @@ struct edge_surroundings {
   runtime::transport transport{};
   /// Whether the device of a port has a link, as far as that is known. Any thread may call it.
   std::function<bool(const dataplane::port_config&)> has_carrier = [](const dataplane::port_config&) { return true; };
+  actors::session_rules session_rules{};
 };
 
 /// Children for the supervisor "edge/NAME", in the order of their start.

@@ -32,6 +32,7 @@ bool edge_writes(std::string_view node, const store::operation_view& write) {
   // Rows of these pass from edge to edge: hosts roam, instances move, and any edge repairs a path.
   case store::table::flows:
   case store::table::translations:
+  case store::table::sessions:
   case store::table::paths:
   case store::table::status:
   case store::table::mappings: return true;

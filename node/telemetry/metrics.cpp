@@ -253,6 +253,18 @@ void add_instances(exposition& out, const records& all) {
              "Events of the instances' conntrack that the edge missed; short connections then lack their original.");
   for (const auto* keeper : of_kind(all, "translation keeper"))
     out.add({}, keeper->state.number("lost_conntrack_events"));
+  for (const auto& [name, type, key, help] : {
+           summarised{"glocal_sessions", "gauge", "sessions", "Sessions that the instances of this edge hold."},
+           summarised{"glocal_sessions_waiting", "gauge", "waiting", "Changes of sessions that the store does not have yet."},
+           summarised{"glocal_sessions_restored_total", "counter", "restored", "Sessions that instances here took over."},
+           summarised{"glocal_sessions_lost_total", "counter", "lost", "Sessions that instances here could not take over."},
+           summarised{"glocal_sessions_store_failures_total", "counter", "store_failures",
+                      "Reads and writes of sessions that the store did not answer."},
+       }) {
+    out.family(name, type, help);
+    for (const auto* keeper : of_kind(all, "session keeper"))
+      out.add({}, keeper->state.number(key));
+  }
 }
 
 void add_store(exposition& out, const records& all) {

@@ -15,7 +15,7 @@ inline constexpr lease_id largest_own_lease = ~lease_id{0} >> 1;
 }
 
 /// What a node keeps a lease for.
-enum class lease_use : std::uint8_t { edge = 1, eids, visitors, mano, lisp, flows };
+enum class lease_use : std::uint8_t { edge = 1, eids, visitors, mano, lisp, flows, sessions };
 
 /// The upper 40 bits of a node's lease stand for the node, so that any store node knows whose it is without state.
 /// Among 1,000 nodes, one in 10^9 of the other leases looks like a node's by chance.

@@ -19,6 +19,7 @@ std::string_view name(table value) noexcept {
   case table::placement: return "placement";
   case table::translations: return "translations";
   case table::sets: return "sets";
+  case table::sessions: return "sessions";
   }
   return "unknown";
 }

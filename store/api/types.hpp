@@ -30,12 +30,13 @@ enum class table : std::uint8_t {
   placement = 11, ///< the store's own: where its slots are
   translations = 12,
   sets = 13,
+  sessions = 14,
 };
 inline constexpr table all_tables[] = {table::catalogue,     table::instances, table::flows,     table::paths,
                                        table::status,        table::digests,   table::links,     table::mappings,
                                        table::subscriptions, table::user,      table::placement, table::translations,
-                                       table::sets};
-inline constexpr table last_table = table::sets;
+                                       table::sets, table::sessions};
+inline constexpr table last_table = table::sessions;
 [[nodiscard]] constexpr bool is_table(table value) noexcept {
   return value >= table::catalogue && value <= last_table;
 }

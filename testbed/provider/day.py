@@ -23,6 +23,8 @@ NEWS = Addresses("192.0.2.77", "2001:db8:f::77")
 # No outcome is judged by its time: this only ends the wait for one that does not come. A known failure is waited for briefly.
 TIMEOUT_S, KNOWN_TIMEOUT_S = 40, 3
 PORTS_PER_VISIT = 5000
+# Younger connections need not outlive their function.
+SESSION_AGE_S = 2
 
 
 @dataclass(frozen=True)
@@ -32,6 +34,7 @@ class Event:
     happen: Callable[["Day"], contextlib.AbstractContextManager[object]]
     is_outage: bool = False
     loses_records: bool = False
+    moves_nat: bool = False
 
 
 def reference_file() -> ClusterFile:
@@ -100,6 +103,7 @@ class Day:
         self.traffic[host] = Traffic(self.lab[host], sources, next(self._first_ports))
         self._all_traffic.append(self.traffic[host])
         self._check_traffic([host], 0)
+        time.sleep(SESSION_AGE_S)
 
     def find(self, check: str, problems: list[str]) -> None:
         self._findings.setdefault(check, []).extend(problems)
@@ -118,9 +122,9 @@ class Day:
         for check, counter in self.forbidden.items():
             self.find(check, [f"{packets} packets"] if (packets := counter.take()) else [])
 
-    def _check_public_addresses(self, since: float) -> None:
+    def _check_public_addresses(self, since: float, has_moved: bool) -> None:
         residents = self.traffic["subscriber"]
-        if issue_of("connections of subscriber live", self._event):  # who has lost its NAT keeps the other while it has flows there
+        if has_moved:  # whose flows have gone to the other NAT keeps that one while it has flows there
             residents.await_outcome(True, since, TIMEOUT_S)
             self._stand_ins = {source: now for source, now in residents.outcomes(since).items() if now}
 
@@ -156,7 +160,7 @@ class Day:
             self.find("status is true", self._status.take_problems(since))
         await_whole(self.lab)
         since = time.monotonic()
-        self._check_public_addresses(since)
+        self._check_public_addresses(since, event.moves_nat)
         self._check_traffic(self.traffic, since)
         for host, traffic in self.traffic.items():
             if self._findings[f"connections of {host} live"]:  # the next event needs new ones in their place

@@ -27,7 +27,7 @@ def cut_off(node: str, day: Day) -> Iterator[None]:
 
 @contextlib.contextmanager
 def drain(node: str, day: Day) -> Iterator[None]:
-    """A datacentre's instances get no new flows. Three store nodes can't spare one, so that drain must be refused."""
+    """A datacentre's instances hand their connections to the other's. Three store nodes can't spare one, so that drain must be refused."""
     glocal = day.lab.glocal
     if node not in day.lab.file.names("edge"):
         refused = glocal("store", "drain", node, check=False)
@@ -36,9 +36,9 @@ def drain(node: str, day: Day) -> Iterator[None]:
         return
     instances = [instance["name"] for instance in day.lab.file["instances"] if instance["node"] == node]
     for name in instances:
-        glocal("vnf", "drain", name, "--no-wait")
+        glocal("vnf", "drain", name)
     done = glocal("edge", "drain", node, check=False)
-    day.find("the drain says whether traffic stays", [] if done.returncode == (7 if instances else 0) else [done.stderr.strip()])
+    day.find("no traffic stays", [] if done.returncode == 0 else [done.stderr.strip()])
     yield
     glocal("edge", "drain", node, "--undo")
     for name in instances:
@@ -93,9 +93,6 @@ def block_at_firewalls(day: Day) -> Iterator[None]:
     with day.forbidding("nothing reaches the newly blocked site", "subscriber", SUBSCRIBER, NEWS):
         yield
     day.lab.glocal("vnf", "rollback", "firewall")
-    for instance in day.lab.glocal.json("vnf", "instances")["instances"]:
-        if instance["phase"] == "replacing":  # it would wait for the end of the subscribers' connections
-            day.lab.glocal("vnf", "drain", instance["name"], "--undo")
     day.await_open("subscriber", SUBSCRIBER, NEWS)
 
 
@@ -164,7 +161,8 @@ FAULTS = {"kill": kill, "cut off": cut_off, "drain": drain, "reload": reload}
 def fault_of(fault: str, node: str) -> Event:
     # A subscriber's flows are counted at its edge, and the collector is at store3.
     loses_records = (node.startswith("sub") and fault != "drain") or (node, fault) == ("store3", "cut off")
-    return Event(f"{fault} {node}", functools.partial(FAULTS[fault], node), loses_records=loses_records)
+    return Event(f"{fault} {node}", functools.partial(FAULTS[fault], node), loses_records=loses_records,
+                 moves_nat=node.startswith("dc") and fault != "reload")
 
 
 EVENTS = {event.name: event for event in (

@@ -2,14 +2,10 @@
 
 from fnmatch import fnmatch
 
-SESSIONS = "Connections outlive their function"
 STATUS = "A console and a status that can be believed"
 
 # The check, the events in which it may fail, and the title of the issue that will mend it.
 KNOWN_FAILURES = [
-    ("connections of * live", "kill dc?", SESSIONS),
-    ("connections of * live", "cut off dc?", SESSIONS),
-    ("nothing reaches the newly blocked site", "block a site at the firewalls", SESSIONS),
     ("status is true", "lose the Internet", STATUS),
 ]
 

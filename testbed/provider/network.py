@@ -42,7 +42,7 @@ def await_whole(lab: Lab) -> None:
     """Until the provider has all its redundancy."""
     def are_instances_serving() -> bool:
         rows = lab.glocal.json("vnf", "instances")["instances"]
-        return all(row.get("healthy") and row["phase"] == "running" for row in rows)
+        return all(row.get("healthy") and row["phase"] == "running" and not row.get("successor_of") for row in rows)
 
     lab.await_edges(*(service["name"] for service in lab.file["services"]), timeout_s=60)
     lab.await_store()

@@ -92,8 +92,12 @@ void check_connections(story& it) {
 void check_nothing_is_left(simulated_cluster& cluster) {
   for (const auto& row : rows_of<model::flow_record>(cluster, store::table::flows))
     FAIL("a row of " << row.initiator << " is left: " << to_string(row.forward));
+  for (const auto& row : rows_of<model::service_path>(cluster, store::table::paths))
+    REQUIRE(row.handovers.empty());
   for (const auto& edge : all_edges) {
     INFO(edge);
+    auto sessions = cluster.state_of(edge, "edge/" + edge + "/sessions");
+    REQUIRE(sessions["sessions"] + " " + sessions["waiting"] == "0 0");
     const auto& counted = cluster.counters_of(edge);
     REQUIRE(counted.flows_now.value() + counted.flows_waiting.value() + counted.flows_dormant.value() == 0);
     REQUIRE(counted.flows_waiting_on_paths.value() == 0);
@@ -127,6 +131,7 @@ void check_instances(simulated_cluster& cluster) {
     INFO(row.name << " is " << to_string(row.phase));
     REQUIRE((row.takes_flows() || row.phase == model::instance_phase::drained));
     REQUIRE(row.next_node.empty());
+    REQUIRE(!row.is_successor);
     REQUIRE(row.former_nodes.empty());
     all.insert(row.name + (is_spent(row) ? " is down" : ""));
     placed.insert(row.name + " at " + row.node);

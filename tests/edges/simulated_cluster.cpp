@@ -68,7 +68,7 @@ Answer await(simulated_cluster& cluster, const caf::actor& client, Ask ask) {
 
 expected<actors::started_vnf, std::string> lasting_functions::start(const model::vnf_instance& instance,
                                                                     const model::vnf_class& vnf_class) {
-  running.erase(instance.name);
+  (void)stop(instance.name);
   if (is_broken)
     return unexpected{std::string{"its set-up has failed"}};
   std::uint32_t number = 0;
@@ -76,8 +76,11 @@ expected<actors::started_vnf, std::string> lasting_functions::start(const model:
     ++number;
   auto arms = node::imagined_arms(instance, vnf_class, number + 1, 1500);
   arms.number = number;
-  running[instance.name] = {{instance, vnf_class, arms},
-                            instance.name + "/" + instance.node + "/" + std::to_string(++starts)};
+  arms.in.rewrites = arms.out.rewrites = vnf_class.rewrites;
+  auto& made = running[instance.name] = {{instance, vnf_class, arms},
+                                         instance.name + "/" + instance.node + "/" + std::to_string(++starts)};
+  if (vnf_class.sessions == true)
+    made.conntrack = std::make_shared<imagined_conntrack>(hash_text(made.memory), conntrack_timeout);
   return arms;
 }
 
@@ -100,7 +103,8 @@ expected<std::string, std::string> lasting_functions::run(const std::string& ins
 }
 
 expected<void, std::string> lasting_functions::stop(const std::string& instance) {
-  running.erase(instance);
+  if (const auto gone = running.extract(instance); gone && gone.mapped().conntrack)
+    gone.mapped().conntrack->close();
   return {};
 }
 
@@ -227,6 +231,7 @@ void simulated_cluster::start(const std::string& name) {
     std::filesystem::create_directory(directory_ / (name + ".flows"));
     it.edge = std::make_shared<fast_path>(it, tables, tuned_.rings, now_ns());
     it.functions->have_survived = true;
+    it.functions->conntrack_timeout = std::chrono::ceil<std::chrono::seconds>(it.file->flow.established_timeout);
   }
   runtime::supervisor_options whole;
   whole.strategy = runtime::restart_strategy::rest_for_one;
@@ -287,7 +292,8 @@ std::vector<runtime::child_spec> simulated_cluster::children_of(machine& it) {
         .kept = node::edge_memory{it.file->flow.capacity, directory_ / (self.name + ".tags")},
         .secret_file = directory_ / (self.name + ".secret"),
         .leases_file = directory_ / (self.name + ".leases"),
-        .has_threads = false};
+        .has_threads = false,
+        .session_rules = tuned_.sessions};
     it.offers = here.kept.offers;
     add("edge/" + self.name, [here](caf::local_actor& parent) {
       return parent.spawn<runtime::supervisor>("edge/" + here.self.name, runtime::supervisor_options{},
@@ -316,6 +322,9 @@ void simulated_cluster::kill(const std::string& name) {
   simulation.run();
   it.transport.directory->clear();
   it.transport = {};
+  for (const auto& [instance, function] : it.functions->running)
+    if (function.conntrack)
+      function.conntrack->detach();
   if (const auto edge = std::exchange(it.edge, nullptr))
     for (const auto& lcore : edge->lcores)
       lcore->shut_down(pool_);
@@ -411,6 +420,9 @@ void simulated_cluster::settle() {
         if (it.edge->lcores[i]->execute_commands(now_ns(), pool_))
           ++happened;
       carry(it);
+      for (const auto& [instance, function] : it.functions->running)
+        if (function.conntrack && function.conntrack->run(now()))
+          ++happened;
       if (!it.is_agent_late && std::exchange(it.edge->has_news, false))
         if (const auto agent = it.transport.directory->find(actors::edge_names::switch_agent(name)))
           caf::anon_send(agent, runtime::wake_atom_v);

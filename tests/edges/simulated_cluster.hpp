@@ -2,6 +2,7 @@
 // A cluster file's nodes in one thread and in virtual time: each edge with its real switch and all its actors, the
 // store, the MANO. Imagined are the wires, the disks, the register, and what is behind the edges' ports.
 
+#include "actors/edge/sessions/session_rules.hpp"
 #include "actors/edge/shared/edge_offers.hpp"
 #include "actors/mano/path_collector.hpp"
 #include "actors/store/client/actor_store.hpp"
@@ -14,6 +15,7 @@
 #include "node/replay/imagined_parts.hpp"
 #include "runtime/actor/supervisor.hpp"
 #include "runtime/sim/simulation.hpp"
+#include "tests/edges/imagined_conntrack.hpp"
 
 #include <deque>
 #include <filesystem>
@@ -34,14 +36,31 @@ public:
     return running.contains(instance) && !running.at(instance).is_dead;
   }
 
+  [[nodiscard]] std::shared_ptr<actors::session_table> sessions_of(const std::string& instance) const override {
+    return running.contains(instance) ? running.at(instance).conntrack : nullptr;
+  }
+
+  [[nodiscard]] expected<actors::translation_report, std::string>
+  translations(const std::string& instance, const std::vector<five_tuple>& translated) override {
+    actors::translation_report out;
+    if (running.contains(instance) && running.at(instance).conntrack)
+      for (const auto& each : translated)
+        if (const auto original = running.at(instance).conntrack->original_of(each))
+          out.pairs.push_back({*original, each});
+    return out;
+  }
+
   struct function : actors::surviving_vnf {
     /// Stands for all it knows of connections: another each time it is made, unless it is given a former one's.
     std::string memory;
     bool is_dead = false;
+    /// Of a class that says `sessions: true`.
+    std::shared_ptr<imagined_conntrack> conntrack{};
   };
 
   std::map<std::string, function> running;
   std::size_t starts = 0;
+  std::chrono::seconds conntrack_timeout{0};
   /// The edge's process has not asked for them yet.
   bool have_survived = false;
   /// No function starts, and no command runs in one.
@@ -95,6 +114,7 @@ public:
     /// Between each switch and its agent.
     dataplane::lcore_channel::sizes rings{};
     actors::path_collector_settings paths{};
+    actors::session_rules sessions{};
   };
 
   /// @param seed says in which order actors run.

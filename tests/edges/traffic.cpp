@@ -47,6 +47,11 @@ bytes error_about(const bytes& frame) {
       .build();
 }
 
+ip_address address_of_nat(const lasting_functions::function& nat, const ip_address& like) {
+  const auto& name = nat.instance.name;
+  return parse_ip((like.is_v4() ? "198.51.100." : "2001:db8:198::") + name.substr(name.rfind('-') + 1)).value();
+}
+
 bytes tagged(bytes frame, std::uint16_t vlan) {
   if (vlan != 0) {
     const auto tag = dataplane::testing::from_hex(fmt::format("8100 {:04x}", vlan));
@@ -186,8 +191,13 @@ bytes traffic::cross(const lasting_functions::function& function, bytes frame) {
   if (!number)
     return frame;
   auto& what = packets_[*number];
+  const auto* entry = function.conntrack ? track(function, what, parsed) : nullptr;
+  if (function.conntrack && entry == nullptr)
+    return {};
   what.crossed.push_back({function.instance.name, function.vnf_class.name,
-                          function.vnf_class.stateful ? function.memory : "",
+                          entry != nullptr              ? "session/" + std::to_string(entry->mark)
+                          : function.vnf_class.stateful ? function.memory
+                                                        : "",
                           function.vnf_class.when_down == model::fallback::pass});
   if (!function.vnf_class.rewrites)
     return frame;
@@ -196,14 +206,36 @@ bytes traffic::cross(const lasting_functions::function& function, bytes frame) {
     client.octets[1] ^= 0x80U;
     return tagged(frame_of(*number, to_string(client)), parsed.vlan);
   }
-  const auto& name = function.instance.name;
-  const auto outside = (client.is_v4() ? "198.51.100." : "2001:db8:198::") + name.substr(name.rfind('-') + 1);
+  const auto outside = to_string(entry != nullptr ? entry->reply.tuple.destination : address_of_nat(function, client));
   auto& inside = connections[what.connection].inside;
   if (what.is_of_client) {
     inside = to_string(client);
     return tagged(frame_of(*number, outside), parsed.vlan);
   }
   return to_string(client) == outside && !inside.empty() ? tagged(frame_of(*number, inside), parsed.vlan) : bytes{};
+}
+
+/// Whatever the client sends makes an entry. A function that rewrites has a zone for each tag.
+const model::connection* traffic::track(const lasting_functions::function& function, const packet& what,
+                                        const dataplane::parsed_packet& parsed) {
+  auto& it = connections[what.connection];
+  it.is_carried = true;
+  auto forward = it.tuple;
+  forward.source = what.is_of_client ? parsed.tuple.source : parsed.tuple.destination;
+  const model::zoned_tuple seen{what.is_of_client ? forward : forward.reversed(), parsed.vlan};
+  const bool is_tcp = forward.protocol == ip_protocol::tcp && what.is != form::error;
+  if (const auto* entry = function.conntrack->see(seen, is_tcp ? what.flags : std::uint8_t{0})) {
+    if (marks_.at(entry->mark) != std::pair{what.connection, function.vnf_class.name})
+      note(what, "met the session of another tenant or class at " + function.instance.name);
+    return entry;
+  }
+  auto reply = forward.reversed();
+  if (function.vnf_class.rewrites && !what.is_of_client)
+    return nullptr;
+  if (function.vnf_class.rewrites)
+    reply.destination = address_of_nat(function, forward.source);
+  marks_.emplace_back(what.connection, function.vnf_class.name);
+  return &function.conntrack->add({forward, parsed.vlan}, {reply, parsed.vlan}, static_cast<std::uint32_t>(marks_.size() - 1));
 }
 
 void traffic::receive(const std::string& edge, const std::string& attachment, const bytes& frame) {

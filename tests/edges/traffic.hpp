@@ -53,6 +53,8 @@ struct connection {
   std::string way{};
   /// Those functions that have one.
   std::vector<std::string> instances{};
+  /// They carry sessions, and one may have handed it on with the store's help.
+  bool is_carried = false;
   /// The client's address as the server sees it.
   std::string source{};
   /// And as its NAT does.
@@ -128,10 +130,15 @@ private:
   [[nodiscard]] bytes frame_of(std::size_t number, const std::string& client_address) const;
   /// Whether its service has no stateful class in any branch, or has had none.
   [[nodiscard]] bool may_be_stateless(const connection& it) const;
+  /// The entry of a function that carries sessions, made if need be; null if the packet can have none.
+  [[nodiscard]] const model::connection* track(const lasting_functions::function& function, const packet& what,
+                                               const dataplane::parsed_packet& parsed);
   void judge(packet& arrived);
   void note(const packet& about, const std::string& wrong);
 
   std::vector<packet> packets_;
+  /// By the mark of a conntrack entry: the connection that it was made for, and the class that made it.
+  std::vector<std::pair<std::size_t, std::string>> marks_;
 };
 
 } // namespace glocal::edges

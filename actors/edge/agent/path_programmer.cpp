@@ -369,7 +369,7 @@ bool path_programmer::program(const model::service_path& path) {
   auto compiled = compile_path(path, view_.instances(), vlans_.arms(), context_.settings.node, rewriting_);
   if (!compiled)
     return false;
-  vlans_.rest(path.id, path.instances);
+  vlans_.rest(path.id, path.names());
   if (const auto known = programmed_.find(path.id);
       known != programmed_.end() && known->second.order.path == *compiled) {
     // Another instance at the same other edge is nothing new to the switch, but to its account's name.
@@ -390,11 +390,17 @@ bool path_programmer::program(const model::service_path& path) {
   return true;
 }
 
+void path_programmer::prepare_tag(model::path_id id, const std::string& instance) {
+  if (const auto arms = vlans_.arms().find(instance);
+      arms != vlans_.arms().end() && !vlans_.admit(id, instance) && arms->second.resting.empty())
+    (void)make_room(instance, arms->second);
+}
+
 path_programmer::room path_programmer::give_tag(model::path_id id, const std::string& instance, const arm_ports& arms) {
   if (vlans_.admit(id, instance))
     return room::now;
-  if (arms.resting.empty())
-    make_room(instance, arms);
+  if (const auto silent = arms.resting.empty() ? make_room(instance, arms) : std::nullopt; silent && arms.resting.empty())
+    unprogram(*silent, context_.southbound.statistics());
   if (!arms.resting.empty())
     return room::soon;
   context_.note_error("instance " + instance + " has no free VLAN ID for path " + model::keys::path(id) + ": " +
@@ -406,13 +412,14 @@ path_programmer::room path_programmer::give_tag(model::path_id id, const std::st
 
 /// Lets the VLANs of paths without flows rest. Only the switch knows that for sure, as orders may be on their way to
 /// it: so paths that seem idle are removed unless they are used. Those that are not programmed have their VLANs from
-/// before a restart or a move. If they still lead here they may have silent flows, and are the last to lose them.
-void path_programmer::make_room(const std::string& instance, const arm_ports& arms) {
+/// before a restart or a move, or with their sessions. If they still lead here they may have silent flows, and keep them.
+/// @return one of those.
+std::optional<model::path_id> path_programmer::make_room(const std::string& instance, const arm_ports& arms) {
   const auto& counted = context_.southbound.statistics();
   std::optional<model::path_id> silent;
   for (const auto& [id, tag] : arms.tags) {
     const auto* path = view_.path(id);
-    const bool leads_here = path == nullptr ? !view_.is_live() : std::ranges::count(path->instances, instance) > 0;
+    const bool leads_here = path == nullptr ? !view_.is_live() : std::ranges::contains(path->names(), instance);
     if (awaited_.contains(id))
       continue;
     if (!programmed_.contains(id) && leads_here)
@@ -422,8 +429,7 @@ void path_programmer::make_room(const std::string& instance, const arm_ports& ar
     else if (is_idle(id, counted))
       unprogram(id, counted, true);
   }
-  if (arms.resting.empty() && silent)
-    unprogram(*silent, counted);
+  return silent;
 }
 
 std::set<model::path_id> path_programmer::programmed() const {

@@ -49,6 +49,9 @@ public:
   /// Drops a move of this flow that waits for the store: it would begin the flow again, or move the next of its tuple.
   void call_off_move(const dataplane::flow_removed& ended);
 
+  /// For a path that is handed to the instance. If no tag is free, those of idle paths are soon.
+  void prepare_tag(model::path_id id, const std::string& instance);
+
   /// The path is new in the view, has changed, or has gone.
   void follow_path(model::path_id id);
   /// The instance's row has changed, or its arms here.
@@ -114,7 +117,7 @@ private:
   /// Ends its subscription, unless the switch has it or something waits for it.
   void let_go(model::path_id id);
   [[nodiscard]] room give_tag(model::path_id id, const std::string& instance, const arm_ports& arms);
-  void make_room(const std::string& instance, const arm_ports& arms);
+  [[nodiscard]] std::optional<model::path_id> make_room(const std::string& instance, const arm_ports& arms);
   [[nodiscard]] bool is_idle(model::path_id id, const dataplane::counters& counted) const;
   void look_for_idle_paths();
   void try_uncounted_paths(std::vector<model::path_id> unused);

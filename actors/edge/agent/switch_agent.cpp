@@ -1,6 +1,7 @@
 #include "actors/edge/agent/switch_agent.hpp"
 
 #include "actors/edge/shared/offer_listener.hpp"
+#include "actors/edge/shared/session_messages.hpp"
 #include "actors/model/keys.hpp"
 #include "dataplane/southbound/counters.hpp"
 #include "runtime/actor/atoms.hpp"
@@ -114,6 +115,10 @@ caf::behavior switch_agent::make_behavior() {
       [this](const bind_services& bindings) { bind(bindings); },
       [this](const open_instance& instance) { return open(instance); },
       [this](const close_instance& instance) { close(instance); },
+      [this](const admit_paths& order) {
+        for (const auto id : order.paths)
+          paths_.prepare_tag(id, order.instance);
+      },
       [this](const send_check& order) {
         commands_.submit(order);
         if (clock().now() - counted_at_ < counting_period)

@@ -1,6 +1,7 @@
 #include "actors/edge/service/edge_controller.hpp"
 
 #include "actors/edge/service/service_module.hpp"
+#include "actors/edge/shared/session_messages.hpp"
 #include "actors/edge/shared/set_rules.hpp"
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
@@ -203,7 +204,7 @@ void edge_controller::tell_lease_regained() {
   for (const auto& [name, actor] : directory_->entries())
     if (name.starts_with(prefix + "service/") || name.starts_with(prefix + "vnf/") ||
         name == edge_names::link_prober(settings_.node) || name == edge_names::xtr(settings_.node) ||
-        name == edge_names::translation_keeper(settings_.node))
+        name == edge_names::translation_keeper(settings_.node) || name == edge_names::session_keeper(settings_.node))
       send(actor, lease_regained{});
 }
 

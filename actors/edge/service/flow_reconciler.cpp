@@ -71,12 +71,13 @@ void flow_reconciler::follow_subscribers() {
 }
 
 model::flow_record flow_reconciler::record_of(const remembered_flow& flow) const {
-  return {context_.settings.service.name,
-          context_.settings.edge,
-          flow.path,
-          flow.of.tuple,
-          flow.of.tenant,
-          context_.settings.sets->label_of(flow.of.tenant, flow.of.tuple.source)};
+  return {.service = context_.settings.service.name,
+          .initiator = context_.settings.edge,
+          .path = flow.path,
+          .forward = flow.of.tuple,
+          .tenant = flow.of.tenant,
+          .subscriber = context_.settings.sets->label_of(flow.of.tenant, flow.of.tuple.source),
+          .is_resumed = true};
 }
 
 remembered_flow* flow_reconciler::remember(const remembered_flow& flow, std::uint64_t hash, bool is_on_path) {

@@ -10,12 +10,15 @@
 
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 namespace glocal::actors {
+
+class session_table;
 
 /// The arms of a running instance, for the switch to open; their ids are the VNF host's to give.
 struct started_vnf {
@@ -84,6 +87,10 @@ public:
   [[nodiscard]] virtual expected<translation_report, std::string>
   translations(const std::string& /*instance*/, const std::vector<five_tuple>& /*translated*/) {
     return translation_report{};
+  }
+  /// Null unless the started instance carries sessions. Any thread; does not block.
+  [[nodiscard]] virtual std::shared_ptr<session_table> sessions_of(const std::string& /*instance*/) const {
+    return nullptr;
   }
   /// How many events of its instances' conntrack the driver has missed. Any thread; does not block.
   [[nodiscard]] virtual std::uint64_t lost_conntrack_events() const { return 0; }

@@ -1,5 +1,6 @@
 #include "actors/edge/steering/path_keeper.hpp"
 
+#include "actors/edge/shared/session_messages.hpp"
 #include "actors/edge/vnf/vnf_host.hpp"
 #include "actors/model/catalogue_keys.hpp"
 #include "actors/model/codec.hpp"
@@ -39,7 +40,10 @@ constexpr std::chrono::milliseconds least_span{800};
 
 void note_steering(const model::service_path& path, std::size_t other_paths, bool is_for_balance) {
   std::string chain;
-  for (const auto& instance : path.instances)
+  auto instances = path.instances;
+  for (const auto& each : path.handovers)
+    instances[each.position] = each.heir;
+  for (const auto& instance : instances)
     if (instance != model::not_crossed)
       chain.append(chain.empty() ? "" : " > ").append(instance == model::bypassed ? "(bypassed)" : instance);
   process_events().add(
@@ -68,6 +72,10 @@ caf::behavior path_keeper::make_behavior() {
       [this](const instance_turned& news) {
         steering_.turned(news.instance, news.healthy);
         apply(steering_.repairs(), repaired_);
+      },
+      [this](const sessions_stored& news) {
+        steering_.note_stored(news.instance);
+        mark_stale();
       },
       [this](const edges_unreachable& news) {
         unreachable_ = news.edges;
@@ -200,6 +208,7 @@ void path_keeper::mark_stale() {
 /// under way.
 void path_keeper::sweep() {
   delayed_send(this, sweep_period, runtime::sweep_atom_v);
+  steering_.age_handovers();
   for (const auto& [id, change] : changing_)
     if (!overdue_.insert(id).second && !provisional_.contains(id))
       use_provisionally(change);

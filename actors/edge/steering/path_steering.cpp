@@ -3,6 +3,7 @@
 #include "base/hash.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 namespace glocal::actors {
@@ -75,13 +76,15 @@ void path_steering::update(model::path_id id, std::optional<model::service_path>
   if (const auto known = paths_.find(id); known != paths_.end() && known->second.version > version)
     return;
   if (path) {
-    crossings_.put(id, path->instances);
+    crossings_.put(id, path->names());
+    path->handovers.empty() ? (void)handing_over_.erase(id) : (void)handing_over_.insert_or_assign(id, 0);
     if (used_.contains(id))
       stranded_.insert(id);
     paths_.insert_or_assign(id, known_path{std::move(*path), version});
     note_orphaned(id);
   } else if (paths_.erase(id) > 0) {
     crossings_.erase(id);
+    handing_over_.erase(id);
     stood_in_.erase(id);
     stranded_.erase(id);
     orphaned_.erase(id);
@@ -93,6 +96,8 @@ void path_steering::update(const std::string& name, std::optional<model::vnf_ins
   if (const auto mine = here_.find(name);
       mine != here_.end() && (!instance || has_left(*instance, mine->second.node, mine->second.generation)))
     here_.erase(mine);
+  else if (mine != here_.end())
+    mine->second.is_stored &= !instance->takes_flows() && instance->phase != model::instance_phase::starting;
   const auto before = instances_.find(name);
   const bool has_changed = instance ? ended_.erase(name) > 0
                                     : before != instances_.end() && !is_stateful(before->second.vnf_class) &&
@@ -205,6 +210,45 @@ bool path_steering::is_lost(const std::string& instance, model::path_id on) cons
          !(reloading_.contains(row.node) && is_stateful(row.vnf_class));
 }
 
+void path_steering::note_stored(const std::string& instance) {
+  if (const auto mine = here_.find(instance); mine != here_.end())
+    mine->second.is_stored = instances_.contains(instance) && !instances_.at(instance).takes_flows();
+}
+
+void path_steering::age_handovers() {
+  for (auto& [id, age] : handing_over_)
+    ++age;
+}
+
+bool path_steering::is_leaving(const std::string& instance) const {
+  const auto mine = here_.find(instance);
+  return mine != here_.end() && mine->second.is_healthy && mine->second.is_stored;
+}
+
+std::optional<bool> path_steering::carries_sessions(const std::string& instance) const {
+  const auto row = instances_.find(instance);
+  if (row == instances_.end())
+    return std::nullopt;
+  return row->second.carries_sessions && is_stateful(row->second.vnf_class);
+}
+
+/// Not that of a source which has recovered: another edge may not reach it. One that can't wait any more is made anew.
+std::set<std::string> path_steering::review_handovers(model::service_path& path) const {
+  std::set<std::string> slow;
+  std::erase_if(path.handovers, [&](const model::path_handover& each) {
+    const auto& source = path.instances[each.position];
+    if (!here_.contains(source) && !here_.contains(each.heir) && !used_.contains(path.id))
+      return false;
+    const auto row = instances_.find(each.heir);
+    const bool is_slow = handing_over_.at(path.id) >= most_handover_age;
+    if (is_slow)
+      slow.insert(each.heir);
+    return is_slow || is_lost(each.heir, path.id) || (each.can_wait && is_lost(source, path.id)) ||
+           (row != instances_.end() && (!row->second.takes_flows() || !row->second.carries_sessions));
+  });
+  return slow;
+}
+
 bool path_steering::may_stand_in(const known_path& known) const {
   const auto tried = stood_in_.find(known.path.id);
   return tried == stood_in_.end() || tried->second.size() < most_stand_ins || tried->second.contains(known.version);
@@ -275,10 +319,11 @@ const std::string* path_steering::class_at(const model::service_path& path, std:
 std::vector<path_steering::change> path_steering::repairs() {
   auto suspects = crossings_.of(std::string{model::bypassed});
   for (const auto& [name, mine] : here_)
-    if (const auto& across = crossings_.of(name); !across.empty() && is_lost(name, *across.begin()))
+    if (const auto& across = crossings_.of(name); !across.empty() && (is_lost(name, *across.begin()) || is_leaving(name)))
       suspects.insert(across.begin(), across.end());
   suspects.insert(stranded_.begin(), stranded_.end());
   suspects.insert(orphaned_.begin(), orphaned_.end());
+  suspects.insert_range(handing_over_ | std::views::keys);
   std::vector<change> out;
   for (const auto id : suspects)
     if (auto wanted = repaired(paths_.at(id)))
@@ -287,26 +332,28 @@ std::vector<path_steering::change> path_steering::repairs() {
 }
 
 bool path_steering::is_amiss(const model::service_path& path) const {
-  return std::ranges::any_of(path.instances,
-                             [&](const auto& name) { return name == model::bypassed || is_lost(name, path.id); });
+  return !path.handovers.empty() || std::ranges::any_of(path.instances, [&](const auto& name) {
+    return name == model::bypassed || is_lost(name, path.id) || is_leaving(name);
+  });
 }
 
 std::optional<path_steering::change> path_steering::repaired(const known_path& known) {
   if (!is_amiss(known.path))
     return std::nullopt;
   auto path = known.path;
+  const auto slow = review_handovers(path);
   bool stands_in = false;
-  for (std::size_t i = 0; i < path.instances.size(); ++i) {
+  for (std::uint32_t i = 0; i < path.instances.size(); ++i) {
     auto& name = path.instances[i];
     const bool is_bypassed = name == model::bypassed, is_others = !is_bypassed && !here_.contains(name);
-    if (is_others && !may_stand_in(known))
+    if ((is_others && !may_stand_in(known)) || std::ranges::contains(path.handovers, i, &model::path_handover::position))
       continue;
-    const auto* vnf_class = is_bypassed || is_lost(name, path.id) ? class_at(path, i) : nullptr;
+    const auto* vnf_class = is_bypassed || is_lost(name, path.id) || is_leaving(name) ? class_at(path, i) : nullptr;
     if (vnf_class == nullptr || (is_bypassed && is_stateful(*vnf_class)))
       continue;
     if (is_bypassed ? !has_own_instance_of(*vnf_class) : !knows_class_(*vnf_class))
       continue;
-    auto other = replacement(*vnf_class, known, name);
+    auto other = replacement(*vnf_class, known, name, slow);
     if (is_bypassed) {
       // Who has the instance sees first that it is there, and is the one to put it back.
       if (other && is_here(*other))
@@ -314,12 +361,17 @@ std::optional<path_steering::change> path_steering::repaired(const known_path& k
       continue;
     }
     const auto rule = classes_.find(*vnf_class);
-    if (other)
+    const bool hands_over = other && carries_sessions(name) == true && carries_sessions(*other) != false;
+    if (hands_over)
+      path.handovers.push_back({i, std::move(*other), !is_lost(name, path.id)});
+    else if (!is_lost(name, path.id)) // it waits for its flows
+      continue;
+    else if (other)
       name = std::move(*other);
     else if (rule != classes_.end() && rule->second.when_down == model::fallback::pass &&
              !(is_here(name) && has_successor(name, *vnf_class)))
       name = model::bypassed;
-    stands_in |= is_others && name != known.path.instances[i];
+    stands_in |= is_others && (hands_over || name != known.path.instances[i]);
   }
   if (path == known.path)
     return std::nullopt;
@@ -349,7 +401,7 @@ bool path_steering::is_still_candidate(const model::class_digest::candidate& see
 /// The less loaded of two that are drawn, as new flows are given (actors/policy, least-loaded). But a subscriber
 /// may have flows on several paths, so all paths of a lost instance of a `per_subscriber` class get the same one.
 std::optional<std::string> path_steering::replacement(const std::string& vnf_class, const known_path& known,
-                                                      const std::string& lost) {
+                                                      const std::string& lost, const std::set<std::string>& slow) {
   struct offered {
     std::string name;
     double load = 0;
@@ -358,6 +410,8 @@ std::optional<std::string> path_steering::replacement(const std::string& vnf_cla
   };
   std::vector<offered> usable;
   const auto& on_path = known.path.instances;
+  const auto own_row = instances_.find(lost);
+  const bool needs_heir = carries_sessions(lost) == true;
   const auto* service = service_of(known.path);
   const bool weighs_links = service != nullptr && policy::weighs_links(service->policy.kind);
   const auto near_edges = weighs_links ? edges_of(known.path) : std::set<std::string>{};
@@ -365,6 +419,8 @@ std::optional<std::string> path_steering::replacement(const std::string& vnf_cla
     if (is_lost(name, known.path.id) || std::ranges::count(on_path, name) > 0 ||
         std::ranges::count(usable, name, &offered::name) > 0)
       return;
+    if (const auto row = instances_.find(name); needs_heir && row != instances_.end() && !row->second.takes_flows())
+      return; // its edge would give the handover up
     const auto load = (flows + moved_[name]) / std::max(1u, capacity);
     usable.push_back({name, load, (capacity == 0 || load <= 0.5) && near_edges.contains(node)});
   };
@@ -372,7 +428,11 @@ std::optional<std::string> path_steering::replacement(const std::string& vnf_cla
     if (!unreachable_.contains(each.node))
       offer(each.instance, each.node, static_cast<double>(each.flows), each.capacity);
   };
-  if (const auto large = large_classes_.find(vnf_class); large != large_classes_.end())
+  const auto& named_heir = own_row != instances_.end() ? own_row->second.heir : lost;
+  if (const auto row = instances_.find(named_heir); row != instances_.end() && row->second.vnf_class == vnf_class &&
+                                                    is_here(named_heir) && row->second.takes_flows())
+    offer(named_heir, row->second.node, 0, row->second.capacity);
+  if (const auto large = large_classes_.find(vnf_class); usable.empty() && large != large_classes_.end())
     for (const auto* each : large->second.draw(near_edges, random_))
       if (is_still_candidate(*each))
         offer_published(*each);
@@ -389,6 +449,11 @@ std::optional<std::string> path_steering::replacement(const std::string& vnf_cla
     if (std::ranges::any_of(usable, is_better))
       std::erase_if(usable, std::not_fn(is_better));
   };
+  prefer([&](const offered& each) { return !slow.contains(each.name); });
+  prefer([&](const offered& each) { return !needs_heir || carries_sessions(each.name) != false; });
+  prefer([&](const offered& each) {
+    return each.name == named_heir && has_tag_to_spare(vnf_class, each.name, moved_[each.name]);
+  });
   if (!usable.empty() && is_per_subscriber(vnf_class, service)) {
     prefer([&](const offered& each) { return has_tag_to_spare(vnf_class, each.name, moved_[each.name]); });
     const auto heir =
@@ -509,6 +574,7 @@ std::optional<path_steering::change> path_steering::give_up(model::path_id id, c
   if (std::ranges::none_of(across, takes_over))
     return std::nullopt;
   std::ranges::fill(path.instances, given_up);
+  path.handovers.clear();
   return change{std::move(path), version};
 }
 

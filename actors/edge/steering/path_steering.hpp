@@ -5,6 +5,8 @@
 // through another one of its class; when there is none, past the class if that is `when_down: pass`, else it stays and
 // waits. Past a stateless class it comes back when an instance is up again; flows that began without a stateful one end
 // without it. One that was led to a stateless instance as that ended is repaired where it crosses a stateful one.
+// An instance that carries sessions is not replaced here. Its path gets a handover, which the heir's edge completes
+// (actors/edge/sessions/path_takeover.hpp); so does one that takes no more flows, once its sessions are stored.
 // Balance: an instance of a stateless class that carries clearly more than its class's mean gives away
 // whole paths, so many that it has the mean. What all hot ones give together is what the others lack, and each path's
 // new instance is drawn in proportion to that: so edges that act at the same moment on the same state do not herd.
@@ -47,6 +49,8 @@ public:
   /// So often a path is led past the same edges that do not answer. Who leads it back reaches them: the underlay is
   /// split, and without an end both sides would pull at the path as fast as the store lets them.
   static constexpr std::size_t most_stand_ins = 2;
+  /// After so many calls of age_handovers() an heir is given up. A full conntrack table takes half as long.
+  static constexpr unsigned most_handover_age = 20;
 
   struct change {
     model::service_path path;
@@ -75,6 +79,10 @@ public:
 
   // What this edge sees for itself.
   void turned(const model::vnf_instance& instance, bool healthy);
+  /// The store has all sessions of an instance here that takes no more flows.
+  void note_stored(const std::string& instance);
+  /// Call it once a second.
+  void age_handovers();
   /// Edges that do not answer, and the paths this edge has flows on: those are repaired although others monitor them.
   /// Paths wait for the stateful instances of those that are `reloading`.
   /// Cost: O(all instances + the paths through those edges).
@@ -111,6 +119,12 @@ private:
   };
 
   [[nodiscard]] bool is_lost(const std::string& instance, model::path_id on) const;
+  /// It works, and its paths are to be handed on.
+  [[nodiscard]] bool is_leaving(const std::string& instance) const;
+  /// Whether it is known to, or known not to.
+  [[nodiscard]] std::optional<bool> carries_sessions(const std::string& instance) const;
+  /// Gives up the handovers that will not be completed. @return the heirs that were waited for in vain.
+  std::set<std::string> review_handovers(model::service_path& path) const;
   void note_stranded(const std::string& instance);
   void note_orphaned(model::path_id id);
   [[nodiscard]] bool may_stand_in(const known_path& known) const;
@@ -125,7 +139,7 @@ private:
   [[nodiscard]] bool is_still_candidate(const model::class_digest::candidate& seen) const;
   [[nodiscard]] std::optional<change> repaired(const known_path& known);
   [[nodiscard]] std::optional<std::string> replacement(const std::string& vnf_class, const known_path& known,
-                                                       const std::string& lost);
+                                                       const std::string& lost, const std::set<std::string>& slow);
   [[nodiscard]] bool is_per_subscriber(const std::string& vnf_class, const model::service* in) const;
   [[nodiscard]] bool has_successor(const std::string& instance, const std::string& vnf_class) const;
   [[nodiscard]] bool is_stateful(const std::string& vnf_class) const;
@@ -148,6 +162,7 @@ private:
     /// As it was when this edge last looked: a later one may be elsewhere.
     std::string node;
     std::uint32_t generation = 0;
+    bool is_stored = false;
   };
   std::map<std::string, own_instance> here_;
   std::set<std::string> unreachable_, reloading_;
@@ -160,6 +175,8 @@ private:
   std::set<model::path_id> orphaned_;
   /// The versions of paths that were to be led past `unreachable_`.
   std::map<model::path_id, std::set<store::revision>> stood_in_;
+  /// The paths that have handovers, each with the calls of age_handovers() since it last changed.
+  std::map<model::path_id, unsigned> handing_over_;
   /// Paths put on an instance since its class's last digest.
   std::map<std::string, double> moved_;
   /// Digests in a row with the instance hot; negative: so many until it may give away again.

@@ -47,7 +47,10 @@ TEST_CASE("a module takes over the flows of the one before it: their rows last a
   const auto tuple = w.raise(connection).tuple;
   const auto first = w.published(connection).value();
   const auto key = model::keys::flow(0, tuple);
-  SECTION("as they were") {}
+  bool is_written_again = true;
+  SECTION("as they were") {
+    is_written_again = false;
+  }
   SECTION("that are not on this process's lease") {
     w.put(store::table::flows, key, model::encode(first));
   }
@@ -59,7 +62,7 @@ TEST_CASE("a module takes over the flows of the one before it: their rows last a
   w.pass(1s);
   REQUIRE(w.fast_path.all<dataplane::list_flows>().size() == 1);
   w.tell(dataplane::flow_listed{0, tuple, first.path});
-  REQUIRE(w.published(connection) == first);
+  REQUIRE(w.published(connection) == (is_written_again ? resumed(first) : first));
   CHECK(w.execute(store::get_op{store::table::flows, key}).found->lease == 77);
   w.tell(dataplane::flow_removed{.forward = tuple, .cookie = cookie_of_web, .path = first.path});
   CHECK_FALSE(w.published(connection));

@@ -129,7 +129,7 @@ TEST_CASE("the row of a flow follows its initiator, and keeps its path") {
   w.fast_path.orders.clear();
   w.tell(dataplane::flow_listed{0, w.end.forward, w.end.path, dataplane::roamed::here});
   w.pass(1s);
-  CHECK(w.published(first) == model::flow_record{"web", "e1", theirs.path, w.end.forward, 0});
+  CHECK(w.published(first) == resumed({"web", "e1", theirs.path, w.end.forward, 0}));
   CHECK(w.execute(store::get_op{store::table::flows, key}).found->lease == 77);
   const auto installed = w.fast_path.all<dataplane::install_flow>();
   REQUIRE_FALSE(installed.empty());
@@ -154,7 +154,7 @@ TEST_CASE("the row of a flow that follows its initiator stays its service's") {
   w.pass(1s);
   w.tell(dataplane::flow_listed{0, w.end.forward, w.end.path, dataplane::roamed::here});
   w.pass(1s);
-  CHECK(w.published(first) == model::flow_record{"other", "e1", theirs.path, w.end.forward, 0});
+  CHECK(w.published(first) == resumed({"other", "e1", theirs.path, w.end.forward, 0}));
   CHECK(w.execute(store::get_op{store::table::flows, key}).found->lease == 77);
   CHECK(w.fast_path.all<dataplane::install_flow>().back().path == theirs.path);
 
@@ -204,7 +204,7 @@ TEST_CASE("a row of the edge's former process hangs on this one's lease, also wh
   w.put(store::table::flows, key, model::encode(former));
   caf::anon_send(w.e1.directory->find(edge_names::service_module("e1", "web")), lease_regained{});
   w.pass(1s);
-  CHECK(w.published(first) == former);
+  CHECK(w.published(first) == resumed(former));
   CHECK(w.execute(store::get_op{store::table::flows, key}).found->lease == w.lease);
 }
 
@@ -240,7 +240,7 @@ TEST_CASE("a flow that meets the row of an earlier one has its own when that was
   w.raise(second);
   REQUIRE(w.execute(store::erase_op{store::table::flows, key}).ok());
   w.pass(1s);
-  CHECK(w.published(second) == earlier);
+  CHECK(w.published(second) == resumed(earlier));
 }
 
 TEST_CASE("a flow that is decided twice keeps its first path, though that row is erased before the second is written") {
@@ -384,7 +384,7 @@ TEST_CASE("a service that is removed looks after its flows until its last path h
   (void)w.execute(store::erase_op{store::table::flows, model::keys::flow(0, w.end.forward)}); // with a former lease
   w.tell(dataplane::flow_listed{0, w.end.forward, w.end.path});
   w.pass(1s);
-  CHECK(w.published(first) == row);
+  CHECK(w.published(first) == resumed(row.value()));
 
   w.tell(w.end);
   CHECK_FALSE(w.published(first));

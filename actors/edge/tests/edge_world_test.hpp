@@ -346,6 +346,12 @@ struct world {
   dataplane::hold_id last_hold = 0;
 };
 
+/// As a row is when it was written again for a flow that runs.
+inline model::flow_record resumed(model::flow_record row) {
+  row.is_resumed = true;
+  return row;
+}
+
 inline constexpr const char* connection = "tcp 10.1.0.7:51514 > 203.0.113.9:80";
 
 } // namespace glocal::actors::testing

@@ -1,5 +1,6 @@
 #include "actors/edge/vnf/vnf_host.hpp"
 
+#include "actors/edge/shared/session_messages.hpp"
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
 #include "actors/model/recipe.hpp"
@@ -62,11 +63,22 @@ caf::behavior vnf_host::make_behavior() {
     enter(instance, vnf_class);
     open_arms(instance.name, std::move(arms), {});
   }
+  const auto keep_all_sessions = [this] {
+    for (const auto& [name, entry] : hosted_)
+      if (entry.in.id != dataplane::no_port || restoring_.contains(name))
+        keep_sessions(name);
+  };
+  keep_all_sessions();
   return caf::message_handler{
       [this](runtime::wire_request_atom, const std::string&, const runtime::wire_message& message) {
         return on_request(message);
       },
       [this](const agent_started&) { open_again(); },
+      [keep_all_sessions](session_keeper_started) { keep_all_sessions(); },
+      [this](const sessions_restored& news) {
+        if (auto done = restoring_.extract(news.instance))
+          open_arms(news.instance, std::move(done.mapped().arms), done.mapped().promise);
+      },
       [this](monitor_started) { return crowding_; },
       [this](which_instances) {
         instances_here out;
@@ -150,8 +162,30 @@ void vnf_host::instantiate(const model::instantiate_request& wanted, reply_promi
     if (!answer.failure.empty())
       return fail(name, answer.failure, promise, /*is_its_fault=*/true);
     answer.started.in.is_new_function = true;
-    open_arms(name, std::move(answer.started), promise);
+    if (!keep_sessions(name))
+      return open_arms(name, std::move(answer.started), promise);
+    restoring_[name] = {promise, std::move(answer.started)};
+    look_later();
   });
+}
+
+bool vnf_host::keep_sessions(const std::string& name) {
+  auto& instance = hosted_.at(name).instance;
+  instance.carries_sessions = driver_->sessions_of(name) != nullptr;
+  if (const auto keeper = directory_->find(edge_names::session_keeper(settings_.node)); keeper && instance.carries_sessions)
+    send(keeper, actors::keep_sessions{instance});
+  return instance.carries_sessions;
+}
+
+void vnf_host::look_at_restoring() {
+  for (auto next = restoring_.begin(); next != restoring_.end(); look_later()) {
+    const auto at = next++;
+    if (const auto& attempt = starting_.at(at->first);
+        !attempt.called_off.empty() || clock().now() - attempt.began >= attempt.timeout + instantiate_timeout) {
+      const auto over = restoring_.extract(at);
+      fail(over.key(), "this edge can't read its sessions from the store", over.mapped().promise);
+    }
+  }
 }
 
 void vnf_host::enter(const model::vnf_instance& instance, const model::vnf_class& vnf_class) {
@@ -389,6 +423,7 @@ void vnf_host::look() {
       look_later();
       calls_.call_off_start(name);
     }
+  look_at_restoring();
   look_at_warming();
   look_at_leaving();
   for (const auto& name : std::exchange(unopened_, {}))
@@ -542,6 +577,8 @@ void vnf_host::on_exit() {
   for (const auto& [name, attempt] : starting_) // or the node would wait for it
     driver_->interrupt(name);
   const model::lifecycle_reply gone{std::nullopt, "the node's VNF host actor has stopped"};
+  for (auto& [name, its] : std::exchange(restoring_, {}))
+    tell(its.promise, gone);
   for (auto& [name, its] : std::exchange(opening_, {}))
     tell(its.promise, gone);
   for (auto& [name, its] : std::exchange(warming_, {}))

@@ -2,7 +2,7 @@
 // Makes and destroys this node's VNF instances when the central MANO asks for it (schema/mano.capnp).
 //
 // instantiate: driver starts the function → the switch opens its arms → a monitor watches it → the answer says where it
-// is. Asking again for what runs is answered at once, so the MANO may repeat itself. Steps that block (the driver's)
+// is. One that carries sessions gets those of its former self before its arms are opened. Asking again for what runs is answered at once, so the MANO may repeat itself. Steps that block (the driver's)
 // run in detached actors (driver_calls.hpp).
 // terminate, when quiet: of an instance that has moved away or was drained. Its monitor ends at once, as the new place
 // has one; its ports go, and the answer comes, when nothing has passed them for `quiet_time`.
@@ -138,6 +138,12 @@ private:
     std::string why;
   };
 
+  /// One that gets no packet before it has the sessions of its former self.
+  struct restoring {
+    reply_promise promise;
+    started_vnf arms;
+  };
+
   /// One whose arms the switch was too busy to take.
   struct opening {
     reply_promise promise;
@@ -148,6 +154,9 @@ private:
   caf::result<runtime::wire_message> on_request(const runtime::wire_message& message);
   void instantiate(const model::instantiate_request& wanted, reply_promise promise);
   void enter(const model::vnf_instance& instance, const model::vnf_class& vnf_class);
+  /// Tells the session keeper of it. False if it carries no sessions.
+  bool keep_sessions(const std::string& name);
+  void look_at_restoring();
   /// @param promise not pending where nobody has asked.
   void open_arms(const std::string& name, started_vnf started, const reply_promise& promise);
   /// @param serves false: paths go on leading to where its row says.
@@ -201,6 +210,7 @@ private:
                                  [this](std::string what) { note_error(std::move(what)); }}};
   std::map<std::string, start_attempt> starting_;
   std::map<std::string, late_failure> late_failures_;
+  std::map<std::string, restoring> restoring_;
   std::map<std::string, opening> opening_;
   std::map<std::string, warm_up> warming_;
   std::map<std::string, departure> leaving_;

@@ -25,7 +25,7 @@ namespace glocal::actors {
 /// is too much.
 [[nodiscard]] constexpr bool is_bulk(store::table of) noexcept {
   return of == store::table::flows || of == store::table::translations || of == store::table::user ||
-         of == store::table::sets;
+         of == store::table::sets || of == store::table::sessions;
 }
 
 class link_window {

@@ -123,6 +123,8 @@ export interface Flow {
   path: string;
   subscriber?: string;
   translations?: { instance: string; tuple: string }[];
+  survives?: boolean;
+  why_not?: string;
 }
 
 export interface Path {

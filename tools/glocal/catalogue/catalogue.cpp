@@ -5,6 +5,7 @@
 #include "node/config/config.hpp"
 #include "node/config/script_files.hpp"
 #include "tools/glocal/answers.hpp"
+#include "tools/glocal/catalogue/upgrade_progress.hpp"
 #include "tools/glocal/cluster/clusters.hpp"
 #include "tools/glocal/progress.hpp"
 #include "tools/glocal/table.hpp"
@@ -71,10 +72,10 @@ std::optional<json> ask(const store_options& how, const std::string& target, con
   return std::nullopt;
 }
 
-int print_changes(const catalogue_options& options, const json& body) {
+void print_changes(const catalogue_options& options, const json& body) {
   if (options.how.format == output::json) {
     std::cout << body.dump() << '\n';
-    return done;
+    return;
   }
   const auto& changes = list(at(body, {"changes"}));
   const bool is_applied = at(body, {"applied"}) == true;
@@ -92,14 +93,60 @@ int print_changes(const catalogue_options& options, const json& body) {
     std::cout << "nothing changes: the catalogue already matches\n";
   else if (is_applied)
     note_absent_mano(body);
-  return done;
+}
+
+/// Until no new connection can meet an instance that the changes have outdated.
+int await_upgrade(const catalogue_options& options, const json& changes) {
+  /// Without any step, other than a start: that ends by itself.
+  constexpr auto longest_standstill = 60s;
+  std::set<std::string> classes;
+  for (const auto& change : list(changes))
+    if (const auto name = said_text(at(change, {"name"})); name.starts_with("class ") && at(change, {"from"}) != 0u)
+      classes.insert(name.substr(name.find(' ') + 1));
+  if (classes.empty())
+    return done;
+  watch_signals();
+  std::cout.flush();
+  progress shown;
+  std::string told;
+  for (auto moved_at = clock::now();; std::this_thread::sleep_for(look_again)) {
+    int code = done;
+    const auto body = ask(options.how, "instances", std::nullopt, code);
+    if (!body)
+      return code;
+    const auto now = progress_of_upgrade(at(*body, {"instances"}), classes);
+    if (now.waiting.empty()) {
+      for (const auto& name : now.draining)
+        complain(name + " gets no new flows, and is replaced when its last one has ended");
+      if (!told.empty()) // the edges hear of it at the same time as the node that was asked
+        std::this_thread::sleep_for(look_again);
+      return done;
+    }
+    if (!now.failure.empty()) {
+      complain(now.failure);
+      return failed;
+    }
+    const bool has_mano = !said_text(at(*body, {"mano"})).empty(), is_news = now.waiting != told;
+    if (is_news)
+      complain(told = now.waiting);
+    if (is_news || (now.is_starting && has_mano))
+      moved_at = clock::now();
+    shown.show("waiting for the instances to be replaced");
+    if (was_interrupted() || clock::now() - moved_at >= longest_standstill) {
+      complain("outdated instances still get new flows; 'glocal vnf instances' shows the progress");
+      return was_interrupted() ? interrupted : unreachable;
+    }
+  }
 }
 
 int send_change(const catalogue_options& options, const std::string& target, json body) {
   int code = done;
   body["dry_run"] = options.dry_run;
   const auto answer = ask(options.how, target, body, code);
-  return answer ? print_changes(options, *answer) : code;
+  if (!answer)
+    return code;
+  print_changes(options, *answer);
+  return options.wait && at(*answer, {"applied"}) == true ? await_upgrade(options, at(*answer, {"changes"})) : done;
 }
 
 const json* find_instance(const json& body, const std::string& name) {

@@ -20,6 +20,8 @@ struct catalogue_options {
   std::optional<std::uint32_t> version;
   /// Says what would change, and changes nothing.
   bool dry_run = false;
+  /// Returns when the instances of a changed class get no more new flows.
+  bool wait = true;
 };
 /// The text of a file; `-` is standard input. @error what is wrong with it.
 [[nodiscard]] expected<std::string, std::string> descriptors_in(const std::string& file);

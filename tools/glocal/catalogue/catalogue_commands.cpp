@@ -34,6 +34,7 @@ void add_descriptor_commands(CLI::App& parent, const std::string& command_name, 
       all->catalogue.kind = kind;
       if (auto* version = sub->get_option_no_throw("--to"); version != nullptr && version->count() > 0)
         all->catalogue.version = all->version;
+      all->catalogue.wait = !all->without_waiting;
       result = run(all->catalogue);
     });
     return sub;
@@ -43,6 +44,10 @@ void add_descriptor_commands(CLI::App& parent, const std::string& command_name, 
     sub->add_option("FILE", all->catalogue.file, "VNF classes and services, or a cluster file; - is standard input")
         ->required();
   };
+  const auto with_flags = [&](CLI::App* sub) {
+    sub->add_flag("--dry-run", all->catalogue.dry_run, "show what would change, and change nothing");
+    sub->add_flag("--no-wait", all->without_waiting, "do not wait for the instances of a changed class to be replaced");
+  };
   const auto with_name = [&](CLI::App* sub) {
     sub->add_option("NAME", all->catalogue.name, "as 'ls' shows it")->required();
   };
@@ -51,10 +56,12 @@ void add_descriptor_commands(CLI::App& parent, const std::string& command_name, 
                       " | sed 's/least-loaded/locality/' | glocal " + command_name +
                       " apply -\n\nThe file is checked as a whole, against the rest of the catalogue, before\n"
                       "anything changes, and takes effect in one step. Flows that have a chain keep it.\n"
-                      "Exit codes: 3 the file is invalid, 1 a concurrent change conflicts with it.",
+                      "It returns when no new connection can meet the former version of a class.\n"
+                      "Exit codes: 3 the file is invalid, 1 a concurrent change conflicts with it, or\n"
+                      "an instance of the new version does not start.",
                   catalogue_apply);
   with_file(sub);
-  sub->add_flag("--dry-run", all->catalogue.dry_run, "show what would change, and change nothing");
+  with_flags(sub);
   with_file(add("diff", "Show what apply would change", line + "diff " + command_name + ".yaml",
                 [](const catalogue_options& options) {
                   auto asking = options;
@@ -65,7 +72,7 @@ void add_descriptor_commands(CLI::App& parent, const std::string& command_name, 
             line + "rollback " + example + "\n" + line + "rollback " + example + " --to 2", catalogue_rollback);
   with_name(sub);
   sub->add_option("--to", all->version, "version; default: the one before")->option_text("VERSION");
-  sub->add_flag("--dry-run", all->catalogue.dry_run, "show what would change, and change nothing");
+  with_flags(sub);
   with_name(add("rm", "Remove a descriptor from the catalogue; 'rollback' brings it back", line + "rm " + example,
                 catalogue_remove));
   add("ls", "List what is in the catalogue", line + "ls\n" + line + "ls -o json", catalogue_list);
@@ -110,15 +117,15 @@ void add_instance_commands(CLI::App& vnf, const parsed& all, int& result) {
   sub->add_option("--at", all->instance.node, "an edge")->option_text("NODE")->required();
   sub = add("drain", "Stop sending new flows to an instance, and wait until it is idle",
             "  glocal vnf drain fw-1\n  glocal vnf drain fw-1 --undo\n\n"
-            "Existing flows of a stateless class move to other instances at once; those of a stateful class\n"
-            "stay until they end.",
+            "Existing flows move to other instances, with their sessions. Those of a stateful class that\n"
+            "carries no sessions stay until they end.",
             instance_drain);
   sub->add_flag("--undo", all->instance.undo, "send new flows to the instance again");
   sub =
       add("move", "Move an instance to another edge, under traffic",
           "  glocal vnf move opt-1 --to dc2\n\n"
           "The new copy starts before the old one stops, and the old edge forwards late packets. A stateful instance\n"
-          "has its state copied ('transfer'), or is drained first.",
+          "has its state copied ('transfer'), lends its sessions to a successor meanwhile, or is drained first.",
           instance_move);
   sub->add_option("--to", all->instance.node, "an edge")->option_text("NODE")->required();
   add("end", "Drain an instance and remove it", "  glocal vnf end fw-2", instance_end);

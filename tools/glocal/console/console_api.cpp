@@ -4,6 +4,7 @@
 #include "node/process.hpp"
 #include "tools/glocal/console/console_commands.hpp"
 #include "tools/glocal/console/flow_query.hpp"
+#include "tools/glocal/flows/flow_survival.hpp"
 #include "tools/glocal/flows/translated_flows.hpp"
 #include "tools/glocal/trace/trace_view.hpp"
 
@@ -110,6 +111,8 @@ json console_api::flows(const std::string& text) const {
   require_store_read(found.code);
   if (!text.empty() && is_whole) // it may be an address behind a NAT
     (void)add_translations(some, text, found);
+  if (parse_five_tuple(text))
+    add_survival(some, found.records);
   if (found.records.size() > most_flows_shown) {
     found.records.erase(found.records.begin() + most_flows_shown, found.records.end());
     is_whole = false;

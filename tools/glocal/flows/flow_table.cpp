@@ -1,6 +1,7 @@
 #include "tools/glocal/flows/flow_table.hpp"
 
 #include "tools/glocal/cells.hpp"
+#include "tools/glocal/flows/flow_survival.hpp"
 #include "tools/glocal/flows/flow_usage.hpp"
 #include "tools/glocal/flows/translated_flows.hpp"
 #include "tools/glocal/table.hpp"
@@ -24,6 +25,7 @@ flow_columns flow_columns::of(const nlohmann::json& flows) {
     out.usage |= flow.contains("usage");
     out.translations |= flow.contains("translations");
     out.subscriber |= has_label(flow);
+    out.survival |= flow.contains("survives");
   }
   return out;
 }
@@ -51,6 +53,8 @@ std::vector<std::string> flow_table::header() const {
     out.emplace_back("TRANSLATED");
   if (columns_.subscriber)
     out.emplace_back("SUBSCRIBER");
+  if (columns_.survival)
+    out.emplace_back("SURVIVES");
   return out;
 }
 
@@ -66,6 +70,8 @@ std::vector<std::string> flow_table::row_of(const nlohmann::json& flow) const {
     out.push_back(translations_text(flow));
   if (columns_.subscriber)
     out.push_back(has_label(flow) ? cell(at(flow, {"subscriber"})) : "-");
+  if (columns_.survival)
+    out.push_back(survival_text(flow));
   return out;
 }
 

@@ -7,6 +7,7 @@
 #include "tools/glocal/cluster/clusters.hpp"
 #include "tools/glocal/flows/flow_search.hpp"
 #include "tools/glocal/flows/flow_stream.hpp"
+#include "tools/glocal/flows/flow_survival.hpp"
 #include "tools/glocal/flows/flow_table.hpp"
 #include "tools/glocal/flows/flow_usage.hpp"
 #include "tools/glocal/flows/translated_flows.hpp"
@@ -129,6 +130,8 @@ int show_flows(const node::cluster_state& state, output format, const std::strin
   if (flows.code == unreachable)
     return flows.code;
   const auto others = add_translations(state, text, flows);
+  if (!text.empty())
+    add_survival(state, flows.records);
   usage_book usage;
   usage.read(state, flows.records);
   for (auto& flow : flows.records)

@@ -4,6 +4,7 @@
 #include "actors/model/catalogue_keys.hpp"
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
+#include "actors/model/session.hpp"
 #include "node/config/descriptor_json.hpp"
 #include "store/replication/placement.hpp"
 
@@ -93,6 +94,17 @@ row_json fields_of(const model::class_digest& row) {
           {"candidates", each_of(row.candidates, candidate)}};
 }
 
+row_json fields_of(const model::session& row) {
+  return {{"class", row.vnf_class},
+          {"tenant", row.tenant},
+          {"path", model::keys::path(row.path)},
+          {"original", to_string(row.entry.original.tuple)},
+          {"reply", to_string(row.entry.reply.tuple)},
+          {"mark", row.entry.mark},
+          {"helper", row.entry.helper},
+          {"origin", row.origin}};
+}
+
 row_json fields_of(const model::link_state& row) {
   return {{"from", row.from}, {"to", row.to}, {"delay_us", row.delay_us}, {"loss", row.loss}};
 }
@@ -161,12 +173,14 @@ row_json catalogue_fields(std::string_view key, std::string_view value) {
 
 std::optional<std::string> decoded_key(std::string_view table, std::string_view key) {
   const auto of = store::parse_table(table);
-  const auto flow =
-      of == store::table::flows || of == store::table::translations ? model::keys::parse_flow(key) : std::nullopt;
+  const bool is_of_flow = of == store::table::flows || of == store::table::translations || of == store::table::sessions;
+  const auto flow_bytes = model::keys::flow(0, {}).size();
+  const auto names = key.substr(0, of == store::table::sessions ? key.size() - std::min(key.size(), flow_bytes) : 0);
+  const auto flow = is_of_flow ? model::keys::parse_flow(key.substr(names.size())) : std::nullopt;
   if (!flow)
     return std::nullopt;
   auto tuple = to_string(flow->second);
-  return std::to_string(flow->first) + "/" + tuple.insert(tuple.find('>'), "<"); // a key has no direction
+  return std::string{names} + std::to_string(flow->first) + "/" + tuple.insert(tuple.find('>'), "<"); // a key has no direction
 }
 
 nlohmann::ordered_json decoded_value(std::string_view table, std::string_view key, std::string_view value) {
@@ -181,6 +195,7 @@ nlohmann::ordered_json decoded_value(std::string_view table, std::string_view ke
   case store::table::mappings: return fields_if_any(model::decode<model::eid_mapping>(value));
   case store::table::subscriptions: return fields_if_any(model::decode<model::lisp_subscription>(value));
   case store::table::translations: return fields_if_any(model::decode<model::translation>(value));
+  case store::table::sessions: return fields_if_any(model::decode<model::session>(value));
   case store::table::placement:
     return key == store::placement_key ? fields_if_any(store::decode_placement(std::as_bytes(std::span{value})))
                                        : row_json{};

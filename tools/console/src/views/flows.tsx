@@ -72,6 +72,7 @@ function FlowPage({ cluster, tuple, tenant }: { cluster: Cluster; tuple: string;
           Path: flow.path,
           Chain: <Chain of={chainOf(flow, found)} />,
           ...Object.fromEntries((flow.translations ?? []).map((each) => [`Behind ${each.instance}`, each.tuple])),
+          "Outlives its functions": flow.survives ? "yes" : flow.why_not && `no: ${flow.why_not}`,
         }}
       />
     );

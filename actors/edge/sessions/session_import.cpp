@@ -1,0 +1,228 @@
+#include "actors/edge/sessions/session_import.hpp"
+
+#include <algorithm>
+#include <ranges>
+#include <utility>
+
+namespace glocal::actors {
+namespace {
+
+constexpr std::size_t sessions_restored_at_once = 2000;
+constexpr std::chrono::milliseconds pause_after_failed_check{100}, between_asks_for_tags{500};
+
+} // namespace
+
+session_import::session_import(const session_context& context, const session_owner& owner, session_writer& writer,
+                               const std::string& source, tagging tags)
+    : context_{context}, owner_{owner}, writer_{writer}, is_own_{source == owner.instance.name},
+      tagging_{std::move(tags)},
+      watch_{context.store.watch(store::table::sessions, model::keys::sessions_of(source),
+                                 [this](const store::watch_event& event) { follow(event); })} {}
+
+session_import::~session_import() {
+  context_.store.unwatch(watch_);
+}
+
+void session_import::follow(const store::watch_event& event) {
+  using kind = store::watch_event::kind;
+  if (is_own_ && is_live_) // it is the writer's
+    return;
+  if (event.what == kind::live) {
+    is_live_ = true;
+    context_.look_soon();
+  }
+  if (event.what != kind::put && event.what != kind::erase)
+    return;
+  auto& row = *rows_.try_emplace(event.entry.key).first;
+  auto& its = row.second;
+  auto now = event.what == kind::put ? model::decode<model::session>(event.entry.value) : std::nullopt;
+  // The source lets go of a path that has left it. Only that a connection has closed there is still news.
+  if (its.restored_as && its.session && switched_.contains(its.session->path) && !(now && is_closed(now->entry.state)))
+    return;
+  its.session = std::move(now);
+  its.version = event.entry.version;
+  if (its.restored_as || is_wanted(its)) {
+    enqueue(row);
+    context_.look_soon();
+  }
+}
+
+bool session_import::is_wanted(const source_row& row) const {
+  return row.session && paths_.contains(row.session->path) && !is_closed(row.session->entry.state) &&
+         row.session->holder != owner_.table->identity() &&
+         (row.session->vnf_class == owner_.instance.vnf_class || !context_.settings.rules.checks_class);
+}
+
+void session_import::enqueue(rows_by_key::value_type& row) {
+  if (!std::exchange(row.second.is_queued, true))
+    (row.second.session && row.second.session->entry.master ? children_ : queue_).push_back(&row);
+}
+
+void session_import::want(const std::set<model::path_id>& paths) {
+  if (paths == paths_)
+    return;
+  const auto before = std::exchange(paths_, paths);
+  std::erase_if(switched_, [&](auto id) { return !paths.contains(id); });
+  if (!std::ranges::includes(before, paths))
+    ++round_;
+  for (auto& row : rows_) {
+    auto& its = row.second;
+    if (!its.session || (before.contains(its.session->path) && paths.contains(its.session->path)))
+      continue;
+    its.restored_as.reset();
+    if (is_wanted(its))
+      enqueue(row);
+  }
+}
+
+void session_import::note_switched(model::path_id id, bool is_switched) {
+  is_switched ? (void)switched_.insert(id) : (void)switched_.erase(id);
+}
+
+void session_import::ask_for_tags_again() {
+  context_.look_later();
+  if (!is_complete() || context_.now() < next_tags_)
+    return;
+  ++round_;
+  for (auto& row : rows_)
+    if (is_wanted(row.second) && untagged_.contains(row.second.session->path))
+      enqueue(row);
+  untagged_.clear();
+}
+
+void session_import::look() {
+  if (!untagged_.empty())
+    ask_for_tags_again();
+  check_some();
+  if (!is_live_ || is_checking_ || editing_ > 0 || !queue_.empty() || !children_.empty() || asked_round_ == round_)
+    return;
+  asked_round_ = round_;
+  writer_.after_storing(guard_([this, round = round_] { stored_round_ = round; next_tags_ = context_.now() + between_asks_for_tags; }));
+}
+
+void session_import::check_some() {
+  auto& from = queue_.empty() && is_live_ ? children_ : queue_;
+  // Until the last of its own rows is there, the watch would take the writer's for a former function's.
+  if (is_checking_ || from.empty() || (is_own_ && !is_live_))
+    return;
+  if (context_.now() < next_try_)
+    return context_.look_later();
+  std::vector<rows_by_key::value_type*> rows;
+  store::batch operations;
+  session_edits edits;
+  model::tags_by_path wished;
+  for (; !from.empty() && rows.size() < sessions_restored_at_once; from.pop_front()) {
+    auto& its = from.front()->second;
+    its.is_queued = false;
+    if (is_wanted(its)) {
+      rows.push_back(from.front());
+      operations.emplace_back(
+          store::get_op{store::table::flows, model::keys::flow(its.session->tenant, its.session->flow)});
+      wished.emplace(its.session->path, its.session->tag);
+    } else if (its.restored_as) {
+      edits.erased.push_back(*std::exchange(its.restored_as, {}));
+    }
+  }
+  if (!edits.erased.empty())
+    owner_.table->edit(std::move(edits), [](const auto&) {});
+  if (rows.empty())
+    return context_.look_soon();
+  is_checking_ = true;
+  const auto take = [this, rows](const store::batch_reply& done) {
+    is_checking_ = false;
+    if (!done) {
+      ++context_.counts.store_failures;
+      next_try_ = context_.now() + pause_after_failed_check;
+    }
+    std::vector<rows_by_key::value_type*> good;
+    for (std::size_t i = 0; i < rows.size(); ++i) {
+      const auto& its = rows[i]->second;
+      const auto& found = done ? (*done)[i].found : std::nullopt;
+      const auto flow = found ? model::decode<model::flow_record>(found->value) : std::nullopt;
+      if (!done)
+        enqueue(*rows[i]);
+      else if (!its.is_queued && is_wanted(its) &&
+               ((flow && its.session->is_of(*flow, found->version)) || !context_.settings.rules.checks_flow))
+        good.push_back(rows[i]);
+    }
+    restore(good);
+    look();
+  };
+  auto read = guard_([this, operations = std::move(operations), take]() mutable {
+    context_.store.execute(std::move(operations), guard_(take));
+  });
+  tagging_.give ? tagging_.give(wished, std::move(read)) : read();
+}
+
+void session_import::restore(const std::vector<rows_by_key::value_type*>& rows) {
+  const auto tags = context_.settings.tags->of(owner_.instance.name);
+  session_edits edits;
+  std::vector<std::pair<model::session, bool>> sessions;
+  for (auto* row : rows) {
+    auto session = row->second.session.value();
+    if (tagging_.give && !tags.contains(session.path) && may_wait_.contains(session.path)) {
+      untagged_.insert(session.path);
+      continue;
+    }
+    if (!fit_zone(session, tags)) {
+      count_lost();
+      continue;
+    }
+    const bool is_new = !std::exchange(row->second.restored_as, session.entry.original);
+    edits.restored.push_back(session.entry);
+    sessions.emplace_back(std::move(session), is_new);
+  }
+  if (sessions.empty())
+    return;
+  ++editing_;
+  const auto shared = std::make_shared<decltype(sessions)>(std::move(sessions));
+  // Not under this import's guard alone: an entry that the writer does not know would stay for good.
+  const auto adopt = writer_.guarded([&writer = writer_, shared](const std::vector<bool>& taken) {
+    for (std::size_t i = 0; i < taken.size(); ++i)
+      if (taken[i])
+        writer.adopt(std::move((*shared)[i].first));
+    writer.look();
+  });
+  const auto count = guard_([this, shared](const std::vector<bool>& taken) {
+    --editing_;
+    for (std::size_t i = 0; i < taken.size(); ++i)
+      if (!taken[i]) {
+        count_lost();
+      } else if ((*shared)[i].second) {
+        ++counts_.restored;
+        ++context_.counts.restored;
+      }
+    look();
+  });
+  owner_.table->edit(std::move(edits), [post = context_.post, adopt, count](std::vector<bool> taken) {
+    post([adopt = adopt, count = count, taken = std::move(taken)]() mutable {
+      adopt(taken);
+      count(taken);
+    });
+  });
+}
+
+bool session_import::fit_zone(model::session& row, const model::tags_by_path& tags) const {
+  const auto former = std::exchange(row.tag, tags.contains(row.path) ? tags.at(row.path) : std::uint16_t{0});
+  if (!tagging_.has_zones || former == row.tag || !context_.settings.rules.follows_tags)
+    return true;
+  for (auto* zone : {&row.entry.original.zone, &row.entry.reply.zone}) {
+    if (*zone != 0 && (*zone != former || row.tag == 0))
+      return false;
+    *zone = *zone != 0 ? row.tag : std::uint16_t{0};
+  }
+  return true;
+}
+
+void session_import::count_lost() {
+  ++counts_.lost;
+  ++context_.counts.lost;
+}
+
+void session_import::erase_former_rows() {
+  for (const auto& [key, row] : rows_)
+    if (row.session)
+      writer_.rows().erase_former(key, row.version);
+}
+
+} // namespace glocal::actors

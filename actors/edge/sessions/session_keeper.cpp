@@ -1,0 +1,193 @@
+#include "actors/edge/sessions/session_keeper.hpp"
+
+#include "actors/edge/shared/messages.hpp"
+#include "runtime/actor/atoms.hpp"
+
+#include <caf/send.hpp>
+
+#include <ranges>
+#include <utility>
+
+namespace glocal::actors {
+namespace {
+
+constexpr std::chrono::milliseconds between_session_looks{100};
+/// So soon a store that has lost the lease, and the rows with it, gets them again.
+constexpr std::chrono::seconds between_session_renewals{60};
+/// The switch agent answers between two bursts of events.
+constexpr std::chrono::seconds admission_timeout{1};
+
+} // namespace
+
+session_keeper::session_keeper(caf::actor_config& config, session_keeper_settings settings,
+                               std::shared_ptr<const vnf_driver> driver, caf::actor store_client,
+                               std::shared_ptr<runtime::directory> directory)
+    : runtime::observed_actor{config, "session keeper", edge_names::session_keeper(settings.node)},
+      settings_{std::move(settings)}, driver_{std::move(driver)}, directory_{std::move(directory)},
+      store_{*this, std::move(store_client)} {}
+
+session_context session_keeper::make_context() {
+  return {.settings = settings_,
+          .store = store_,
+          .counts = counts_,
+          .now = [this] { return clock().now(); },
+          .note_error = [this](std::string what) { note_error(std::move(what)); },
+          .post =
+              [keeper = caf::weak_actor_ptr{ctrl()}](std::function<void()> errand) {
+                if (const auto alive = keeper.lock())
+                  caf::anon_send(caf::actor_cast<caf::actor>(alive), session_errand{std::move(errand)});
+              },
+          .look_soon = [this] { look_soon(); },
+          .look_later = [this] { look_later(); },
+          .grant_lease = [this] { keep_lease(true); }};
+}
+
+template <class Message>
+void session_keeper::tell(const std::string& actor, Message message) {
+  if (const auto found = directory_->find(actor))
+    send(found, std::move(message));
+}
+
+caf::behavior session_keeper::make_behavior() {
+  state_.follow_catalogue([this](const catalogue_view&) { look_soon(); });
+  state_.on_mode([this] { look_soon(); });
+  tell(edge_names::vnf_host(settings_.node), session_keeper_started{});
+  return caf::message_handler{
+      [this](const keep_sessions& order) { keep(order.instance); },
+      [](const session_errand& errand) { errand.run(); },
+      [this](const lease_regained&) { keep_lease(false); },
+      [this](runtime::wake_atom) {
+        looks_soon_ = false;
+        look();
+      },
+      [this](runtime::tick_atom) {
+        looks_later_ = false;
+        look();
+      },
+      [this](runtime::sweep_atom) {
+        delayed_send(this, between_session_renewals, runtime::sweep_atom_v);
+        keep_lease(false);
+      },
+  }
+      .or_else(state_.handler())
+      .or_else(store_.handler());
+}
+
+void session_keeper::keep(const model::vnf_instance& instance) {
+  const auto& name = instance.name;
+  auto table = driver_->sessions_of(name);
+  if (!table) // it has ended meanwhile
+    return;
+  auto& its = instances_[name];
+  if (its.holder && its.holder->owner().table == table) {
+    if (its.holder->is_restored())
+      tell(edge_names::vnf_host(settings_.node), sessions_restored{name});
+    return;
+  }
+  its.holder = std::make_unique<session_holder>(context_, session_owner{instance, std::move(table)}, listener_for(name));
+  if (its.paths == 0) {
+    its.paths =
+        state_.subscribe(topic::paths_across(name), [this, name](const state_event& event) { follow_path(name, event); });
+    its.row = state_.subscribe(topic::instance(name), [this, &its](const state_event& event) {
+      its.has_row |= event.what == store::watch_event::kind::live;
+      if (event.is_change())
+        its.instance = event.copy<model::vnf_instance>();
+      look_soon();
+    });
+  }
+  if (!std::exchange(renews_, true))
+    send(this, runtime::sweep_atom_v);
+  look_soon();
+}
+
+session_holder::listener session_keeper::listener_for(const std::string& instance) {
+  const auto admit = [this, instance](const std::set<model::path_id>& paths, const std::function<void()>& done) {
+    const auto agent = directory_->find(edge_names::switch_agent(settings_.node));
+    if (!agent) // sessions that need a tag are lost then
+      return done();
+    request(agent, admission_timeout, admit_paths{instance, paths}).then([done] { done(); }, [done](const caf::error&) {
+      done();
+    });
+  };
+  return {[this, instance] { tell(edge_names::vnf_host(settings_.node), sessions_restored{instance}); },
+          [this, instance] { tell(edge_names::path_keeper(settings_.node), sessions_stored{instance}); }, admit};
+}
+
+void session_keeper::follow_path(const std::string& instance, const state_event& event) {
+  instances_.at(instance).has_paths |= event.what == store::watch_event::kind::live;
+  look_soon();
+  const auto id = model::keys::parse_path(event.entry.key);
+  if (!id || !event.is_change())
+    return;
+  if (const auto* path = event.now<model::service_path>(); path != nullptr && std::ranges::contains(path->names(), instance))
+    paths_[instance].insert_or_assign(*id, versioned_path{*path, event.entry.version});
+  else
+    paths_[instance].erase(*id);
+}
+
+void session_keeper::look() {
+  for (auto& [name, its] : instances_) {
+    const auto& classes = state_.catalogue().classes;
+    const auto vnf_class = classes.find(its.holder->owner().instance.vnf_class);
+    holder_view view{.row = its.instance ? &*its.instance : nullptr,
+                     .vnf_class = vnf_class != classes.end() ? &vnf_class->second : nullptr,
+                     .is_current = its.has_paths && its.has_row && state_.mode().is_current};
+    for (const auto& [id, known] : paths_[name])
+      view.paths.emplace_hint(view.paths.end(), id, &known);
+    its.holder->look(view);
+  }
+  std::erase_if(instances_, [this](const auto& each) {
+    if (!each.second.holder->is_over())
+      return false;
+    state_.unsubscribe(each.second.paths);
+    state_.unsubscribe(each.second.row);
+    paths_.erase(each.first);
+    return true;
+  });
+}
+
+/// Behind what is in the mailbox already: a snapshot's many events make one look.
+void session_keeper::look_soon() {
+  if (!std::exchange(looks_soon_, true))
+    send(this, runtime::wake_atom_v);
+}
+
+void session_keeper::look_later() {
+  if (!std::exchange(looks_later_, true))
+    delayed_send(this, between_session_looks, runtime::tick_atom_v);
+}
+
+/// @param is_lost a write has not found it.
+void session_keeper::keep_lease(bool is_lost) {
+  if (lease_ == lease::asked || !renews_)
+    return;
+  if (lease_ == lease::held && !is_lost)
+    return store_.renew_lease(settings_.lease, [this](const expected<void, store::store_error>& renewed) {
+      if (!renewed && renewed.error() == store::store_error::no_such_lease)
+        keep_lease(true);
+    });
+  lease_ = lease::asked;
+  store_.grant_lease(settings_.lease, settings_.lease_ttl, [this](const expected<void, store::store_error>& granted) {
+    lease_ = granted ? lease::held : lease::none;
+    if (!granted)
+      return;
+    for (auto& its : instances_ | std::views::values)
+      its.holder->writer().rows().put_all_again();
+    look_soon();
+  });
+}
+
+runtime::state_entries session_keeper::state_summary() const {
+  std::size_t sessions = 0, waiting = 0, reserved = 0;
+  for (const auto& its : instances_ | std::views::values) {
+    for (const auto count : its.holder->writer().paths() | std::views::values)
+      sessions += count;
+    waiting += its.holder->writer().waiting();
+    reserved += its.holder->reservations();
+  }
+  return {{"instances", instances_.size()}, {"sessions", sessions}, {"waiting", waiting},
+          {"reserved", reserved},           {"restored", counts_.restored}, {"lost", counts_.lost},
+          {"store_failures", counts_.store_failures}};
+}
+
+} // namespace glocal::actors

@@ -1,0 +1,290 @@
+#include "node/drivers/conntrack_sessions.hpp"
+
+#include "base/hash.hpp"
+#include "base/os/thread.hpp"
+#include "node/drivers/named_namespace.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <fstream>
+#include <ranges>
+#include <system_error>
+
+#include <poll.h>
+#include <sys/eventfd.h>
+#include <sys/socket.h>
+
+namespace glocal::node {
+namespace {
+
+using session_clock = session_tracker::clock;
+
+/// Waking a reader is paid for by the packet that makes the event, so it is done once for many.
+constexpr std::chrono::milliseconds between_session_reads{2};
+/// Between two such runs the events are read, so that the smallest socket does not overflow with those of the edits.
+constexpr std::size_t session_entries_at_once = 256;
+/// News wait for more for so long. An entry that has ended is still in the store meanwhile.
+constexpr std::chrono::milliseconds session_news_delay{20};
+
+} // namespace
+
+class conntrack_sessions::worker final : public conntrack_listener {
+public:
+  worker(std::string network_namespace, conntrack_follower follower, conntrack_editor editor, const arm_prefixes& arms,
+         std::atomic<std::uint64_t>& lost)
+      : network_namespace_{std::move(network_namespace)}, follower_{std::move(follower)}, editor_{std::move(editor)},
+        lost_{lost}, tracker_{[arms](const conntrack_entry& entry) {
+          return entry.mark != conntrack_reservations::mark && !arms.ipv4.contains(entry.original.source);
+        }} {}
+
+  void began(const conntrack_entry& entry) override { tracker_.began(entry); }
+  void ended(const conntrack_entry& entry) override {
+    tracker_.ended(entry);
+    reservations_.note_ended(entry);
+  }
+  void dump_began() override { tracker_.dump_began(); }
+  void listed(const conntrack_entry& entry) override {
+    tracker_.listed(entry);
+    if (entry.mark == conntrack_reservations::mark)
+      reservations_.note_found(entry);
+  }
+  void dump_ended() override { tracker_.dump_ended(); }
+
+  void listen(std::function<void(actors::session_news)> listener) {
+    listener_ = std::move(listener);
+    reservations_.doubt_all();
+  }
+
+  void report_all(bool is_leaving) {
+    read_events();
+    tracker_.report_all(is_leaving);
+    for (const auto asked = session_clock::now(); tracker_.next_due().value_or(session_clock::time_point::max()) <= asked;) {
+      read_some();
+      if (!has_time_to_wait())
+        tell();
+    }
+    tell(true);
+  }
+
+  [[nodiscard]] std::vector<bool> edit(const actors::session_edits& edits) {
+    read_events();
+    reservations_.reserve(edits.reserved);
+    reservations_.release(edits.released);
+    if (edits.releases_former)
+      reservations_.release_former();
+    for (const auto some : edits.erased | std::views::chunk(session_entries_at_once)) {
+      for (const auto& each : some)
+        tracker_.forget(each);
+      editor_.erase(std::span{some});
+      read_events();
+    }
+    std::vector<bool> out;
+    for (const auto some : edits.restored | std::views::chunk(session_entries_at_once))
+      restore({some.begin(), some.end()}, out);
+    reservations_.make_missing();
+    tell();
+    return out;
+  }
+
+  /// @return when it has to be called again, if no event comes before.
+  [[nodiscard]] std::optional<session_clock::time_point> look() {
+    read_some();
+    const bool is_waiting = has_time_to_wait();
+    if (!is_waiting)
+      tell();
+    std::optional<session_clock::time_point> out;
+    for (const auto& due : {tracker_.next_due(), follower_.next_dump(), is_waiting ? std::optional{next_news_} : std::nullopt})
+      if (due && (!out || *due < *out))
+        out = due;
+    return out;
+  }
+
+  void close() {
+    if (listener_)
+      listener_({.has_closed = true});
+  }
+  [[nodiscard]] int events_descriptor() const noexcept { return follower_.events_descriptor(); }
+
+private:
+  void read_events() {
+    tracker_.set_time(session_clock::now());
+    (void)follower_.read(*this); // it dumps again
+    lost_ += follower_.take_lost();
+    reservations_.make_missing();
+  }
+
+  void read_some() {
+    read_events();
+    const auto due = tracker_.due(session_entries_at_once);
+    for (auto [name, found] : std::views::zip(due, editor_.find(due)))
+      tracker_.take(name, std::move(found));
+  }
+
+  [[nodiscard]] bool has_time_to_wait() const { return session_clock::now() < next_news_; }
+
+  void tell(bool is_complete = false) {
+    auto news = tracker_.take_news();
+    news.is_complete = is_complete;
+    if (!listener_ || (news.ended.empty() && news.changed.empty() && !is_complete))
+      return;
+    next_news_ = session_clock::now() + session_news_delay;
+    listener_(std::move(news));
+  }
+
+  void restore(std::vector<model::connection> entries, std::vector<bool>& out) {
+    for (auto& each : entries) {
+      // Its source's entry had less while data were unacknowledged.
+      if (each.state == model::tcp_state::established)
+        each.timeout = std::max(each.timeout, established_timeout());
+      each.timeout = std::max(each.timeout, std::chrono::seconds{1});
+    }
+    auto codes = editor_.create(entries);
+    for (std::size_t i = 0; i < entries.size(); ++i) {
+      auto& entry = entries[i];
+      if (codes[i] == EEXIST)
+        codes[i] = replace(entry);
+      if (codes[i] == ENOENT && std::exchange(entry.master, {}))
+        codes[i] = editor_.create({&entry, 1}).front();
+      if (codes[i] == 0)
+        tracker_.expect(entry);
+      out.push_back(codes[i] == 0);
+    }
+    read_events();
+  }
+
+  /// In the way may be its own former entry, or a reservation; but another connection keeps its tuple.
+  int replace(const model::connection& entry) {
+    std::vector<model::zoned_tuple> in_the_way;
+    for (const auto& found : editor_.find(std::array{entry.original, entry.reply})) {
+      if (found && found->original != entry.original && found->mark != conntrack_reservations::mark)
+        return EEXIST;
+      if (found)
+        in_the_way.push_back(found->original);
+    }
+    editor_.erase(in_the_way);
+    return editor_.create({&entry, 1}).front();
+  }
+
+  /// An entry that knows no windows may never see its data acknowledged, so that time-out becomes this one too.
+  std::chrono::seconds established_timeout() {
+    if (!established_timeout_) {
+      int seconds = 0;
+      (void)edit_namespace(network_namespace_, [&](network_editor& inside) {
+        if (std::ifstream{"/proc/sys/net/netfilter/nf_conntrack_tcp_timeout_established"} >> seconds)
+          inside.set_sysctl("netfilter/nf_conntrack_tcp_timeout_unacknowledged", seconds);
+      });
+      established_timeout_.emplace(seconds);
+    }
+    return *established_timeout_;
+  }
+
+  const std::string network_namespace_;
+  conntrack_follower follower_;
+  conntrack_editor editor_;
+  std::atomic<std::uint64_t>& lost_;
+  session_tracker tracker_;
+  conntrack_reservations reservations_{editor_};
+  std::function<void(actors::session_news)> listener_;
+  session_clock::time_point next_news_{};
+  std::optional<std::chrono::seconds> established_timeout_;
+};
+
+expected<std::shared_ptr<conntrack_sessions>, std::string>
+conntrack_sessions::open(const std::string& network_namespace, const arm_prefixes& arms,
+                         std::atomic<std::uint64_t>& lost) {
+  auto follower = conntrack_follower::open(network_namespace, {.follows_changes = true});
+  if (!follower)
+    return unexpected{follower.error()};
+  auto editor = conntrack_editor::open(network_namespace);
+  if (!editor)
+    return unexpected{editor.error()};
+  // The kernel gives each namespace a cookie that it never gives again until it boots.
+  std::uint64_t cookie = 0;
+  socklen_t size = sizeof cookie;
+  std::string boot;
+  if (::getsockopt(follower->events_descriptor(), SOL_SOCKET, SO_NETNS_COOKIE, &cookie, &size) != 0 ||
+      !(std::ifstream{"/proc/sys/kernel/random/boot_id"} >> boot))
+    return unexpected{"cannot identify the instance's namespace: " + std::generic_category().message(errno)};
+  try {
+    return std::shared_ptr<conntrack_sessions>{new conntrack_sessions{
+        std::make_unique<worker>(network_namespace, std::move(*follower), std::move(*editor), arms, lost),
+        hash_text(boot, cookie)}};
+  } catch (const std::system_error& refusal) {
+    return unexpected{"cannot start a thread that follows conntrack: " + refusal.code().message()};
+  }
+}
+
+conntrack_sessions::conntrack_sessions(std::unique_ptr<worker> made, std::uint64_t identity)
+    : identity_{identity}, worker_{std::move(made)}, wake_{::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)} {
+  if (!wake_)
+    throw std::system_error{errno, std::generic_category()};
+  thread_ = std::jthread{[this](const std::stop_token& stop) { run(stop); }};
+}
+
+conntrack_sessions::~conntrack_sessions() = default;
+
+void conntrack_sessions::listen(std::function<void(actors::session_news)> listener) {
+  std::unique_lock lock{mutex_};
+  if (is_closed_) {
+    lock.unlock();
+    return listener({.has_closed = true});
+  }
+  jobs_.emplace_back([listener = std::move(listener)](worker& at) mutable { at.listen(std::move(listener)); });
+  ::eventfd_write(wake_.get(), 1);
+}
+
+void conntrack_sessions::report_all(bool is_leaving) {
+  add([is_leaving](worker& at) { at.report_all(is_leaving); });
+}
+
+void conntrack_sessions::edit(actors::session_edits edits, std::function<void(std::vector<bool>)> done) {
+  add([edits = std::move(edits), done = std::move(done)](worker& at) { done(at.edit(edits)); });
+}
+
+void conntrack_sessions::add(std::move_only_function<void(worker&)> job) {
+  const std::lock_guard lock{mutex_};
+  if (is_closed_)
+    return;
+  jobs_.push_back(std::move(job));
+  ::eventfd_write(wake_.get(), 1);
+}
+
+void conntrack_sessions::close() {
+  {
+    const std::lock_guard lock{mutex_};
+    if (std::exchange(is_closed_, true))
+      return;
+  }
+  thread_ = {};
+  worker_->close();
+  worker_.reset();
+}
+
+void conntrack_sessions::run(const std::stop_token& stop) {
+  name_thread("sessions");
+  give_way_on_waking();
+  const std::stop_callback wake{stop, [this] { ::eventfd_write(wake_.get(), 1); }};
+  for (bool is_last = false; !is_last;) {
+    is_last = stop.stop_requested();
+    eventfd_t wakes = 0;
+    ::eventfd_read(wake_.get(), &wakes);
+    std::unique_lock lock{mutex_};
+    auto jobs = std::exchange(jobs_, {});
+    lock.unlock();
+    for (auto& job : jobs)
+      job(*worker_);
+    if (stop.stop_requested())
+      continue;
+    const auto due = worker_->look();
+    if (due && *due <= session_clock::now())
+      continue;
+    std::array waits{pollfd{wake_.get(), POLLIN, 0}, pollfd{worker_->events_descriptor(), POLLIN, 0}};
+    if (::poll(waits.data(), 1, static_cast<int>(between_session_reads.count())) != 0)
+      continue;
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(due.value_or(session_clock::now()) - session_clock::now());
+    ::poll(waits.data(), waits.size(), due ? static_cast<int>(std::max<std::int64_t>(left.count(), 0)) : -1);
+  }
+}
+
+} // namespace glocal::node

@@ -1,0 +1,53 @@
+#pragma once
+// The sessions of one instance, in its namespace's conntrack: a thread follows the events, reads the entries that are
+// worth storing (session_tracker.hpp), and makes and deletes those that it is told to.
+//
+// Threading: as session_table. close() and the destructor wait for the thread.
+
+#include "node/config/arm_prefixes.hpp"
+#include "node/drivers/conntrack_reservations.hpp"
+#include "node/drivers/session_tracker.hpp"
+
+#include <atomic>
+#include <deque>
+#include <memory>
+#include <mutex>
+#include <thread>
+
+namespace glocal::node {
+
+class conntrack_sessions final : public actors::session_table {
+public:
+  /// @param arms entries from these addresses are health checks. @param lost counts the events that are lost, and
+  /// outlives close(). @error text for the operator.
+  [[nodiscard]] static expected<std::shared_ptr<conntrack_sessions>, std::string>
+  open(const std::string& network_namespace, const arm_prefixes& arms, std::atomic<std::uint64_t>& lost);
+  ~conntrack_sessions() override;
+
+  [[nodiscard]] std::uint64_t identity() const override { return identity_; }
+  void listen(std::function<void(actors::session_news)> listener) override;
+  void report_all(bool is_leaving) override;
+  void edit(actors::session_edits edits, std::function<void(std::vector<bool>)> done) override;
+  /// Lets go of the namespace, which the kernel frees only then.
+  void close();
+
+private:
+  /// All that only the thread uses.
+  class worker;
+
+  conntrack_sessions(std::unique_ptr<worker> made, std::uint64_t identity);
+  void add(std::move_only_function<void(worker&)> job);
+  void run(const std::stop_token& stop);
+
+  const std::uint64_t identity_;
+  std::unique_ptr<worker> worker_;
+  /// An eventfd that ends the thread's wait.
+  const descriptor wake_;
+  /// Guards these two.
+  std::mutex mutex_;
+  std::deque<std::move_only_function<void(worker&)>> jobs_;
+  bool is_closed_ = false;
+  std::jthread thread_;
+};
+
+} // namespace glocal::node

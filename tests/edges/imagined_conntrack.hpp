@@ -1,0 +1,69 @@
+#pragma once
+// The connection tracking of a simulated function, in virtual time, and the session_table that its edge has of it.
+
+#include "actors/edge/shared/session_table.hpp"
+
+#include <chrono>
+#include <deque>
+#include <map>
+#include <set>
+
+namespace glocal::edges {
+
+class imagined_conntrack final : public actors::session_table {
+public:
+  /// @param timeout of all entries that are open.
+  imagined_conntrack(std::uint64_t identity, std::chrono::seconds timeout) : identity_{identity}, timeout_{timeout} {}
+
+  // What the function does.
+
+  /// The entry that a packet belongs to, which follows it. Null if there is none, or a SYN comes for a closed one.
+  [[nodiscard]] const model::connection* see(const model::zoned_tuple& packet, std::uint8_t tcp_flags);
+  const model::connection& add(const model::zoned_tuple& original, const model::zoned_tuple& reply, std::uint32_t mark);
+  /// Whether a NAT has to look for another port.
+  [[nodiscard]] bool is_taken(const model::zoned_tuple& reply) const;
+  /// What a NAT without zones on its outside has made this tuple of.
+  [[nodiscard]] std::optional<five_tuple> original_of(const five_tuple& translated) const;
+  void forget(const model::zoned_tuple& original);
+  [[nodiscard]] std::size_t size() const noexcept { return entries_.size(); }
+  /// It refuses what is restored beyond this many entries.
+  std::size_t capacity = SIZE_MAX;
+
+  // What the cluster does.
+
+  /// As the table's thread does. @return whether anything was done.
+  bool run(std::chrono::milliseconds now);
+  /// The edge's process has ended.
+  void detach();
+  void close();
+
+  [[nodiscard]] std::uint64_t identity() const override { return identity_; }
+  void listen(std::function<void(actors::session_news)> listener) override;
+  void report_all(bool is_leaving) override;
+  void edit(actors::session_edits edits, std::function<void(std::vector<bool>)> done) override;
+
+private:
+  struct entry {
+    model::connection said;
+    std::chrono::milliseconds began{0}, used{0};
+    /// By direction.
+    std::array<bool, 2> has_fin{};
+    bool is_reported = false, is_due = true;
+  };
+
+  [[nodiscard]] std::vector<bool> carry_out(const actors::session_edits& edits);
+  bool tell(bool is_complete);
+
+  const std::uint64_t identity_;
+  const std::chrono::seconds timeout_;
+  std::chrono::milliseconds now_{0}, looked_at_{0};
+  std::map<model::zoned_tuple, entry> entries_;
+  std::map<model::zoned_tuple, model::zoned_tuple> by_reply_;
+  std::set<model::zoned_tuple> reserved_, formerly_reserved_;
+  std::vector<model::zoned_tuple> ended_;
+  std::deque<std::function<void()>> jobs_;
+  std::function<void(actors::session_news)> listener_;
+  bool is_leaving_ = false, is_closed_ = false;
+};
+
+} // namespace glocal::edges

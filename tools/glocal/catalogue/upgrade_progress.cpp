@@ -1,0 +1,44 @@
+#include "tools/glocal/catalogue/upgrade_progress.hpp"
+
+#include "tools/glocal/answers.hpp"
+#include "tools/glocal/table.hpp"
+
+namespace glocal::cli {
+
+upgrade_progress progress_of_upgrade(const nlohmann::json& instances, const std::set<std::string>& classes) {
+  upgrade_progress out;
+  std::string starting;
+  for (const auto& row : list(instances)) {
+    if (!classes.contains(cell(at(row, {"class"}))))
+      continue;
+    const auto name = cell(at(row, {"name"}));
+    const auto &phase = at(row, {"phase"}), &heir = at(row, {"successor_of"}), &error = at(row, {"last_error"});
+    if (at(row, {"outdated"}) != true) {
+      if (phase != "starting" || !heir.is_string() || heir == "")
+        continue;
+      starting = "successor " + name + " of " + cell(heir) + " is starting";
+      if (error != "")
+        out.failure = "successor " + name + " of " + cell(heir) + " did not start: " + cell(error) + "\n" + cell(heir) +
+                      " goes on with the former version. The successor is tried again until the class is changed or " +
+                      "rolled back; 'glocal vnf logs " + name + "' has its output.";
+      continue;
+    }
+    const bool is_healthy = at(row, {"healthy"}) == true, is_leaving = phase == "replacing" || phase == "ending";
+    if (at(row, {"lacks_successor"}) == true && phase == "running")
+      out.failure = name + ": " + cell(error);
+    // One that hands its paths on is waited for: a connection that uses the tuple of a flow again would cross it.
+    if (at(row, {"gets_new_flows"}) == true || (is_healthy && phase == "running") ||
+        (is_healthy && is_leaving && at(row, {"waits_for_flows"}) != true))
+      out.waiting = name + " is outdated, and " + cell(phase);
+    else if (is_healthy && is_leaving)
+      out.draining.insert(name);
+  }
+  if (out.waiting.empty())
+    out.failure.clear();
+  out.is_starting = !out.waiting.empty() && !starting.empty();
+  if (out.is_starting)
+    out.waiting = starting;
+  return out;
+}
+
+} // namespace glocal::cli
