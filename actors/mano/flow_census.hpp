@@ -1,8 +1,9 @@
 #pragma once
 // Asks all edges which instances their flows cross.
 //
-// An instance that has moved with its state, or has taken over sessions, has connections that its edge knows nothing of:
-// those that have been silent since. The edges that own flows count them by path, so those are asked before it is taken for empty.
+// An instance that has moved with its state, or has taken over sessions, has connections that its edge knows nothing
+// of: those that have been silent since. The edges that own flows count them by path, so those are asked before it is
+// taken for empty.
 //
 // What it is given outlives it. Threading: part of the actor `self`, whose handlers run the callbacks.
 

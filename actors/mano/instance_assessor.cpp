@@ -81,7 +81,8 @@ bool instance_assessor::is_quiet(const known_instance& of) const {
   const bool has_never_run = of.row.recipe == 0 || (of.row.is_successor && crossings_.of(of.row.name).empty());
   const bool has_no_flows = known != nullptr ? known->status.flows == 0
                                              : has_never_run || now_() - of.report_due >= settings_.report_patience;
-  if (const auto* vnf_class = classes_.find(of.row.vnf_class); vnf_class == nullptr || (vnf_class->stateful && !of.row.carries_sessions))
+  if (const auto* vnf_class = classes_.find(of.row.vnf_class);
+      vnf_class == nullptr || (vnf_class->stateful && !of.row.carries_sessions))
     return has_no_flows;
   // Paths can't go round the last of its class.
   return crossings_.of(of.row.name).empty() || (has_no_flows && !has_successor(of, of.row.carries_sessions));
@@ -111,8 +112,8 @@ bool instance_assessor::is_superfluous(const known_instance& successor) const {
     return needs_successor(row, *vnf_class, vnf_class->recipe)
                ? successor_of(**heir) != &successor
                : !has_started || (serves(**heir) && is_settled(**heir) && reports_.find(row.name) != nullptr);
-  return row.phase == instance_phase::ending || (!row.takes_flows() && !is_leaving(row) &&
-                                                 row.phase != instance_phase::starting && row.next_node.empty());
+  return row.phase == instance_phase::ending ||
+         (!row.takes_flows() && !is_leaving(row) && row.phase != instance_phase::starting && row.next_node.empty());
 }
 
 bool instance_assessor::has_successor(const known_instance& of, bool with_sessions) const {
@@ -189,7 +190,8 @@ instance_view instance_assessor::view_of(const known_instance& of) const {
     return out;
   const auto* successor = successor_of(of);
   out.awaits_successor = successor != nullptr || !of.lacks_successor;
-  if (successor != nullptr && serves(*successor) && is_settled(*successor) && reports_.find(successor->row.name) != nullptr)
+  if (successor != nullptr && serves(*successor) && is_settled(*successor) &&
+      reports_.find(successor->row.name) != nullptr)
     out.successor = successor->row.name;
   return out;
 }

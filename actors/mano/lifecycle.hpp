@@ -78,7 +78,8 @@ struct step {
 }
 
 /// Its paths go to a successor while it moves, and come back.
-[[nodiscard]] inline bool moves_by_successor(const model::vnf_instance& row, const model::vnf_class& vnf_class) noexcept {
+[[nodiscard]] inline bool moves_by_successor(const model::vnf_instance& row,
+                                             const model::vnf_class& vnf_class) noexcept {
   return row.carries_sessions && is_drained_to_move(vnf_class);
 }
 
@@ -98,7 +99,8 @@ inline constexpr std::string_view no_room_for_successor =
 [[nodiscard]] inline bool is_as_wished(const model::vnf_instance& row, const model::vnf_class& vnf_class,
                                        std::uint64_t recipe) noexcept {
   return row.phase == model::instance_phase::running && row.next_node.empty() && row.former_nodes.empty() &&
-         row.recipe == recipe && !row.is_successor && (!row.has_capacity_of_class || row.capacity == vnf_class.capacity);
+         row.recipe == recipe && !row.is_successor &&
+         (!row.has_capacity_of_class || row.capacity == vnf_class.capacity);
 }
 
 /// @param vnf_class of the instance, if it is still in the catalogue. @return nothing when all is as it should be.

@@ -31,19 +31,19 @@ void lifecycle_runner::advance(known_instance& instance) {
   if (!instance.is_confirmed && instance.row.phase != instance_phase::starting && !is_leaving(instance.row) &&
       !is_evacuated && vnf_class != nullptr) {
     instance.is_busy = true;
-    return start_at(instance.row.node, instance.row, {},
-                    [this, name = instance.row.name](const model::lifecycle_reply& reply) {
-                      if (reply.done)
-                        instances_.confirm(name);
-                      // Only its edge knows that, and may be of a later release than when it made the instance.
-                      if (const auto* known = instances_.find(name);
-                          known != nullptr && reply.done && reply.done->carries_sessions != known->row.carries_sessions) {
-                        auto row = known->row;
-                        row.carries_sessions = reply.done->carries_sessions;
-                        return writer_.write(name, known->version, std::move(row));
-                      }
-                      instances_.settle(name, reply.failure);
-                    });
+    return start_at(
+        instance.row.node, instance.row, {}, [this, name = instance.row.name](const model::lifecycle_reply& reply) {
+          if (reply.done)
+            instances_.confirm(name);
+          // Only its edge knows that, and may be of a later release than when it made the instance.
+          if (const auto* known = instances_.find(name);
+              known != nullptr && reply.done && reply.done->carries_sessions != known->row.carries_sessions) {
+            auto row = known->row;
+            row.carries_sessions = reply.done->carries_sessions;
+            return writer_.write(name, known->version, std::move(row));
+          }
+          instances_.settle(name, reply.failure);
+        });
   }
   auto view = assessor_.view_of(instance);
   view.is_quiet = view.is_quiet && !census_.holds_back(instance, assessor_.is_crossed(instance));

@@ -51,7 +51,7 @@ void write(schema::FlowRecord::Builder out, const flow_record& value) {
 }
 
 flow_record read(schema::FlowRecord::Reader in) {
-  return {read(in.getService()), read(in.getInitiator()),  in.getPath(),     read(in.getForward()),
+  return {read(in.getService()), read(in.getInitiator()),  in.getPath(),      read(in.getForward()),
           in.getTenant(),        read(in.getSubscriber()), in.getIsInbound(), in.getIsResumed()};
 }
 

@@ -224,11 +224,12 @@ void write(schema::VnfInstance::Builder out, const vnf_instance& value) {
 vnf_instance read(schema::VnfInstance::Reader in) {
   if (in.getPhase() > static_cast<std::uint8_t>(last_instance_phase))
     throw malformed{};
-  return {read(in.getName()),     read(in.getVnfClass()), read(in.getNode()),
-          read(in.getRloc()),     in.getCapacity(),       static_cast<instance_phase>(in.getPhase()),
-          in.getGeneration(),     read(in.getNextNode()), read(in.getFormerNodes()),
-          in.getRecipe(),         in.getIsScaled(),       in.getHasCapacityOfClass(),
-          read(in.getLastError()), in.getCarriesSessions(), in.getIsSuccessor(), read(in.getHeir())};
+  return {read(in.getName()),      read(in.getVnfClass()),  read(in.getNode()),
+          read(in.getRloc()),      in.getCapacity(),        static_cast<instance_phase>(in.getPhase()),
+          in.getGeneration(),      read(in.getNextNode()),  read(in.getFormerNodes()),
+          in.getRecipe(),          in.getIsScaled(),        in.getHasCapacityOfClass(),
+          read(in.getLastError()), in.getCarriesSessions(), in.getIsSuccessor(),
+          read(in.getHeir())};
 }
 
 void write(schema::PolicyParameters::Builder out, const policy::settings& value) {

@@ -70,8 +70,17 @@ inline auto all() {
   fw1.is_scaled = fw1.has_capacity_of_class = fw1.carries_sessions = fw1.is_successor = true;
   fw1.heir = "fw-2";
   firewall.sessions = false;
-  const connection entry{{tuple, 3}, {tuple.reversed(), 4}, 14,  std::chrono::seconds{300}, 42, tcp_state::fin_wait, {7, 9},
-                         std::string(16, 'l'), "ftp", tuple, {{1, 2, 3, 4, 5, 6}}};
+  const connection entry{{tuple, 3},
+                         {tuple.reversed(), 4},
+                         14,
+                         std::chrono::seconds{300},
+                         42,
+                         tcp_state::fin_wait,
+                         {7, 9},
+                         std::string(16, 'l'),
+                         "ftp",
+                         tuple,
+                         {{1, 2, 3, 4, 5, 6}}};
   return std::tuple{
       firewall,
       fw1,

@@ -37,8 +37,11 @@ struct driver_traits {
 };
 
 inline constexpr std::array known_drivers{
-    driver_traits{
-        .name = "netns", .summary = "a network namespace that forwards", .runs_commands = true, .can_scale = true, .has_conntrack = true},
+    driver_traits{.name = "netns",
+                  .summary = "a network namespace that forwards",
+                  .runs_commands = true,
+                  .can_scale = true,
+                  .has_conntrack = true},
     driver_traits{.name = "process",
                   .summary = "a program in a namespace",
                   .takes_command = true,
@@ -51,7 +54,8 @@ inline constexpr std::array known_drivers{
                   .runs_commands = true,
                   .can_scale = true,
                   .runs_images = true,
-                  .runs_containers = true, .has_conntrack = true},
+                  .runs_containers = true,
+                  .has_conntrack = true},
     driver_traits{.name = "vm", .summary = "a virtual machine", .can_scale = true, .runs_images = true, .boots = true},
     driver_traits{.name = "memif",
                   .summary = "a DPDK program on shared memory",

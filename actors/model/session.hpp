@@ -20,6 +20,10 @@ struct zoned_tuple {
   auto operator<=>(const zoned_tuple&) const = default;
 };
 
+struct hash_of_zoned_tuple {
+  std::size_t operator()(const zoned_tuple& of) const noexcept { return hash_value(of.tuple) + of.zone; }
+};
+
 /// Numbers are those of linux/netfilter/nf_conntrack_tcp.h.
 enum class tcp_state : std::uint8_t {
   none,

@@ -48,11 +48,10 @@ def changes(lab: Lab, report: Report, count: int) -> None:
         lost, pause = pulse.line().split()
         return int(lost), float(pause)
 
-    def await_takeovers(heirs: int) -> None:
-        for edge_class in ("fw", "cgnat"):
-            eventually(lambda name=f"{edge_class}-{heirs}": any(name in row["instances"] for row in lab.glocal.json("chain", "ls")["paths"]),
-                       "the heirs have the paths", 120)
-        time.sleep(3)  # for the last path
+    def has_left_dc1() -> bool:
+        time.sleep(1)  # asking takes the processors that are measured
+        paths = lab.glocal.json("chain", "ls")["paths"]
+        return not any({"fw-1", "cgnat-1"} & set(row["instances"]) for row in paths if row["service"] == "held")
 
     report.check((found := alive()) == count, "the connections are open", found)
     for name in ("fw", "cgnat"):
@@ -60,7 +59,7 @@ def changes(lab: Lab, report: Report, count: int) -> None:
     time.sleep(2)  # younger connections may break
     pulse_since()
     with lab.fault("kill", "dc1"), lab.fault("link", "dc1", "--down"):
-        await_takeovers(2)
+        eventually(has_left_dc1, "the heirs have the paths", 120)
         report.figure(f"a datacentre with {count} connections is lost: the longest pause (aim: 1 s)", f"{pulse_since()[1]:.2f} s")
         report.check((found := alive()) == count, "all connections go on", found)
     await_health(lab, timeout_s=120)
@@ -70,7 +69,8 @@ def changes(lab: Lab, report: Report, count: int) -> None:
     for name in ("fw-2", "cgnat-2"):
         lab.glocal("vnf", "drain", name, timeout=200)
     took_s, (lost, pause) = time.monotonic() - began, pulse_since()
-    report.figure("its heirs are drained in turn: the time, lost packets (aim: 0), the longest pause", f"{took_s:.1f} s, {lost}, {pause:.2f} s")
+    report.figure("its heirs are drained in turn: the time, lost packets (aim: 0), the longest pause",
+                  f"{took_s:.1f} s, {lost}, {pause:.2f} s")
     report.check((found := alive()) == count, "all connections go on", found)
 
 
@@ -82,7 +82,8 @@ def run(lab: Lab, report: Report, count: int) -> None:
     start_function(lab, {"name": "plain", "setup": STRICT_CONNTRACK, "sessions": False}, "plain-1")
     start_function(lab, example_class("cgnat"), "cgnat-1")
     chains = {"with": (WITH, ["fw"]), "without": (WITHOUT, ["plain"]), "held": (f"{PULSE}-9000", ["fw", "cgnat"])}
-    lab.apply(services=[{"name": name, "match": [{"source": "10.1.0.0/24", "protocol": ["tcp", "udp"], "destination_ports": ports}], "chain": chain}
+    match = {"source": "10.1.0.0/24", "protocol": ["tcp", "udp"]}
+    lab.apply(services=[{"name": name, "match": [match | {"destination_ports": ports}], "chain": chain}
                         for name, (ports, chain) in chains.items()])
     lab.await_edges(*chains)
     for port in (WITH, WITHOUT, PULSE):

@@ -21,17 +21,21 @@ std::vector<store::op_result> read_for_sessions(const store_caller& caller, stor
 }
 
 template <class Value>
-std::optional<std::pair<Value, store::revision>> read_row(const store_caller& caller, store::table in, std::string key) {
+std::optional<std::pair<Value, store::revision>> read_row(const store_caller& caller, store::table in,
+                                                          std::string key) {
   const auto found = read_for_sessions(caller, {store::get_op{in, std::move(key)}}).front().found;
   const auto value = found ? model::decode<Value>(found->value) : std::nullopt;
   return value ? std::optional{std::pair{*value, found->version}} : std::nullopt;
 }
 
 /// Empty if it would survive. @param tuples the flow's, and those that functions have made of it.
-std::string why_it_would_break(const store_caller& caller, model::tenant_id tenant, const std::vector<five_tuple>& tuples) {
-  const auto flow = read_row<model::flow_record>(caller, store::table::flows, model::keys::flow(tenant, tuples.front()));
+std::string why_it_would_break(const store_caller& caller, model::tenant_id tenant,
+                               const std::vector<five_tuple>& tuples) {
+  const auto flow =
+      read_row<model::flow_record>(caller, store::table::flows, model::keys::flow(tenant, tuples.front()));
   const auto path =
-      flow ? read_row<model::service_path>(caller, store::table::paths, model::keys::path(flow->first.path)) : std::nullopt;
+      flow ? read_row<model::service_path>(caller, store::table::paths, model::keys::path(flow->first.path))
+           : std::nullopt;
   if (!flow || !path)
     throw api_refusal{404, "there is no such flow"};
   const auto now = read_catalogue(caller, actors::catalogue_extent::classes);

@@ -95,7 +95,7 @@ void put_tcp(nlmsghdr* to, const model::connection& entry) {
 /// The kernel translates only what it has bound itself, so it gets the reply's tuple as it would be without a NAT.
 nlmsghdr* request_to_create(std::byte* at, const model::connection& entry) {
   const auto &original = entry.original, &reply = entry.reply;
-  auto* out = begin_request(at, IPCTNL_MSG_CT_NEW, NLM_F_CREATE | NLM_F_EXCL | NLM_F_ACK, original.tuple);
+  auto* out = begin_request(at, IPCTNL_MSG_CT_NEW, NLM_F_CREATE | NLM_F_EXCL, original.tuple);
   const bool has_one_zone = original.zone == reply.zone;
   put_tuple(out, CTA_TUPLE_ORIG, original.tuple, has_one_zone ? std::uint16_t{0} : original.zone);
   put_tuple(out, CTA_TUPLE_REPLY, original.tuple.reversed(), has_one_zone ? std::uint16_t{0} : reply.zone);
@@ -158,12 +158,18 @@ void conntrack_editor::exchange(std::size_t count, const std::function<nlmsghdr*
       request->nlmsg_seq = static_cast<std::uint32_t>(i);
       size += NLMSG_ALIGN(request->nlmsg_len);
     }
-    if (::send(socket_.get(), buffer_.data(), size, 0) < 0)
+    if (::send(socket_.get(), buffer_.data(), size, 0) < 0) {
+      const auto code = errno;
+      for (auto i = first; i < end; ++i)
+        read(i, nullptr, code);
       continue;
+    }
     for (auto i = first; i < end; ++i) {
       const auto got = static_cast<int>(::recv(socket_.get(), buffer_.data(), buffer_.size(), 0));
+      if (got <= 0) // a change is answered only if it fails
+        break;
       const auto* answer = reinterpret_cast<const nlmsghdr*>(buffer_.data());
-      if (got <= 0 || !mnl_nlmsg_ok(answer, got) || answer->nlmsg_seq < first || answer->nlmsg_seq >= end)
+      if (!mnl_nlmsg_ok(answer, got) || answer->nlmsg_seq < first || answer->nlmsg_seq >= end)
         continue;
       const bool is_code = answer->nlmsg_type == NLMSG_ERROR;
       read(answer->nlmsg_seq, is_code ? nullptr : answer,
@@ -186,7 +192,7 @@ std::vector<expected<model::connection, int>> conntrack_editor::find(std::span<c
 }
 
 std::vector<int> conntrack_editor::create(std::span<const model::connection> entries) {
-  std::vector<int> out(entries.size(), EIO);
+  std::vector<int> out(entries.size());
   exchange(
       entries.size(), [&](std::size_t i, std::byte* at) { return request_to_create(at, entries[i]); },
       [&](std::size_t i, const nlmsghdr*, int code) { out[i] = code; });
@@ -196,7 +202,7 @@ std::vector<int> conntrack_editor::create(std::span<const model::connection> ent
 void conntrack_editor::erase(std::span<const model::zoned_tuple> tuples) {
   exchange(
       tuples.size(),
-      [&](std::size_t i, std::byte* at) { return request_about(at, IPCTNL_MSG_CT_DELETE, NLM_F_ACK, tuples[i]); },
+      [&](std::size_t i, std::byte* at) { return request_about(at, IPCTNL_MSG_CT_DELETE, 0, tuples[i]); },
       [](std::size_t, const nlmsghdr*, int) {});
 }
 

@@ -59,7 +59,8 @@ public:
   void report_all(bool is_leaving) {
     read_events();
     tracker_.report_all(is_leaving);
-    for (const auto asked = session_clock::now(); tracker_.next_due().value_or(session_clock::time_point::max()) <= asked;) {
+    for (const auto asked = session_clock::now();
+         tracker_.next_due().value_or(session_clock::time_point::max()) <= asked;) {
       read_some();
       if (!has_time_to_wait())
         tell();
@@ -94,7 +95,8 @@ public:
     if (!is_waiting)
       tell();
     std::optional<session_clock::time_point> out;
-    for (const auto& due : {tracker_.next_due(), follower_.next_dump(), is_waiting ? std::optional{next_news_} : std::nullopt})
+    for (const auto& due :
+         {tracker_.next_due(), follower_.next_dump(), is_waiting ? std::optional{next_news_} : std::nullopt})
       if (due && (!out || *due < *out))
         out = due;
     return out;
@@ -282,7 +284,8 @@ void conntrack_sessions::run(const std::stop_token& stop) {
     std::array waits{pollfd{wake_.get(), POLLIN, 0}, pollfd{worker_->events_descriptor(), POLLIN, 0}};
     if (::poll(waits.data(), 1, static_cast<int>(between_session_reads.count())) != 0)
       continue;
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(due.value_or(session_clock::now()) - session_clock::now());
+    const auto left =
+        std::chrono::ceil<std::chrono::milliseconds>(due.value_or(session_clock::now()) - session_clock::now());
     ::poll(waits.data(), waits.size(), due ? static_cast<int>(std::max<std::int64_t>(left.count(), 0)) : -1);
   }
 }

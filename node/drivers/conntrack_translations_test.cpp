@@ -256,12 +256,12 @@ TEST_CASE("a restored entry is the same in all that is stored of it, and keeps i
   SECTION("a reservation holds the only port until it is released, and gives way to its session") {
     (void)edit({.reserved = {reply}});
     const auto try_port = [&](int port) {
-      (void)run_checked({.argv = {"nsenter", "--net=" + namespace_path(loopback_nat::name), "python3", "-c",
-                                  std::format("import socket; s = socket.socket(socket.AF_INET{}, socket.SOCK_DGRAM); "
-                                              "s.bind(('{}', {})); s.sendto(b'x', ('{}', 9))",
-                                              reply.tuple.source.is_v4() ? "" : "6",
-                                              to_string(nat.inside("udp", port, 9).source), port,
-                                              to_string(reply.tuple.source))}});
+      (void)run_checked(
+          {.argv = {"nsenter", "--net=" + namespace_path(loopback_nat::name), "python3", "-c",
+                    std::format("import socket; s = socket.socket(socket.AF_INET{}, socket.SOCK_DGRAM); "
+                                "s.bind(('{}', {})); s.sendto(b'x', ('{}', 9))",
+                                reply.tuple.source.is_v4() ? "" : "6", to_string(nat.inside("udp", port, 9).source),
+                                port, to_string(reply.tuple.source))}});
       return original_of(reply) == to_string(nat.inside("udp", port, 9));
     };
     CHECK(!try_port(4001));

@@ -88,10 +88,11 @@ void session_tracker::report_all(bool is_leaving) {
 
 void session_tracker::expect(const model::connection& entry) {
   changed_.erase(entry.original);
-  auto& made = *entries_
-                    .insert_or_assign(entry.original,
-                                      tracked{.seen_in = dumps_, .state = entry.state, .is_young = false, .is_reported = true})
-                    .first;
+  auto& made =
+      *entries_
+           .insert_or_assign(entry.original,
+                             tracked{.seen_in = dumps_, .state = entry.state, .is_young = false, .is_reported = true})
+           .first;
   schedule(made, now_ + std::min<clock::duration>(entry.timeout + 1s, longest_rest));
 }
 

@@ -64,10 +64,7 @@ private:
     model::tcp_state state = model::tcp_state::none;
     bool is_young = true, is_reported = false;
   };
-  struct hash_of_tuple {
-    std::size_t operator()(const model::zoned_tuple& of) const noexcept { return hash_value(of.tuple) + of.zone; }
-  };
-  using by_original = std::unordered_map<model::zoned_tuple, tracked, hash_of_tuple>;
+  using by_original = std::unordered_map<model::zoned_tuple, tracked, model::hash_of_zoned_tuple>;
   using appointment = std::pair<clock::time_point, model::zoned_tuple>;
 
   void see(const conntrack_entry& entry, bool is_listed);
@@ -80,7 +77,7 @@ private:
   /// One that is not its entry's `due_at` is void.
   std::priority_queue<appointment, std::vector<appointment>, std::greater<>> appointments_;
   std::vector<model::zoned_tuple> ended_;
-  std::unordered_map<model::zoned_tuple, model::connection, hash_of_tuple> changed_;
+  std::unordered_map<model::zoned_tuple, model::connection, model::hash_of_zoned_tuple> changed_;
   clock::time_point now_{};
   std::uint32_t dumps_ = 0;
   bool is_leaving_ = false;

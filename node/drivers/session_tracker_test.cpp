@@ -24,7 +24,8 @@ struct tracked_function {
   std::string look(tcp_state state, std::chrono::seconds timeout) {
     for (const auto& name : tracker.due(10)) {
       ++readings;
-      tracker.take(name, model::connection{.original = name, .reply = {tuple.reversed()}, .timeout = timeout, .state = state});
+      tracker.take(
+          name, model::connection{.original = name, .reply = {tuple.reversed()}, .timeout = timeout, .state = state});
     }
     const auto news = tracker.take_news();
     return std::string{news.ended.empty() ? "" : "ended"} + (news.changed.empty() ? "" : "changed");
@@ -108,7 +109,8 @@ TEST_CASE("a restored entry outlives the end of the one that it has replaced") {
   tracked_function it{"tcp"};
   it.tracker.listed(it.event(tcp_state::established));
   REQUIRE(it.look(tcp_state::established, 300s) == "changed");
-  it.tracker.expect({.original = {it.tuple}, .reply = {it.tuple.reversed()}, .timeout = 300s, .state = tcp_state::established});
+  it.tracker.expect(
+      {.original = {it.tuple}, .reply = {it.tuple.reversed()}, .timeout = 300s, .state = tcp_state::established});
   it.tracker.ended(it.event());
   it.tracker.began(it.event(tcp_state::established, 2));
   CHECK(it.look(tcp_state::established, 300s).empty());

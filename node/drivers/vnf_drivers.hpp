@@ -102,7 +102,8 @@ private:
   /// differ within a node.
   [[nodiscard]] slot take_slot(const std::string& instance, const vnf_backend& backend);
   void release_slot(const std::string& instance);
-  /// Completes the slot of an instance that has started, and follows its conntrack if translations or sessions come from there.
+  /// Completes the slot of an instance that has started, and follows its conntrack if translations or sessions come
+  /// from there.
   void note_started(const instance_spec& spec, const started_instance& started);
   /// Null unless it is followed.
   [[nodiscard]] std::shared_ptr<conntrack_translations> conntrack_of(const std::string& instance) const;

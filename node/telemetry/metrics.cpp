@@ -255,9 +255,12 @@ void add_instances(exposition& out, const records& all) {
     out.add({}, keeper->state.number("lost_conntrack_events"));
   for (const auto& [name, type, key, help] : {
            summarised{"glocal_sessions", "gauge", "sessions", "Sessions that the instances of this edge hold."},
-           summarised{"glocal_sessions_waiting", "gauge", "waiting", "Changes of sessions that the store does not have yet."},
-           summarised{"glocal_sessions_restored_total", "counter", "restored", "Sessions that instances here took over."},
-           summarised{"glocal_sessions_lost_total", "counter", "lost", "Sessions that instances here could not take over."},
+           summarised{"glocal_sessions_waiting", "gauge", "waiting",
+                      "Changes of sessions that the store does not have yet."},
+           summarised{"glocal_sessions_restored_total", "counter", "restored",
+                      "Sessions that instances here took over."},
+           summarised{"glocal_sessions_lost_total", "counter", "lost",
+                      "Sessions that instances here could not take over."},
            summarised{"glocal_sessions_store_failures_total", "counter", "store_failures",
                       "Reads and writes of sessions that the store did not answer."},
        }) {

@@ -35,7 +35,7 @@ enum class table : std::uint8_t {
 inline constexpr table all_tables[] = {table::catalogue,     table::instances, table::flows,     table::paths,
                                        table::status,        table::digests,   table::links,     table::mappings,
                                        table::subscriptions, table::user,      table::placement, table::translations,
-                                       table::sets, table::sessions};
+                                       table::sets,          table::sessions};
 inline constexpr table last_table = table::sessions;
 [[nodiscard]] constexpr bool is_table(table value) noexcept {
   return value >= table::catalogue && value <= last_table;

@@ -73,7 +73,8 @@ std::string classes_text(sim::dice& dice, const outline& it) {
   const auto* const transfer = ", transfer: {export: export, import: import}";
   const bool has_sessions = dice.chance(0.4);
   const std::string state = has_sessions ? ", sessions: true" : transfer;
-  auto out = fmt::format("vnf_classes:\n  - {{name: fw, {}{}}}\n", common, has_sessions || dice.chance(0.7) ? state : "");
+  auto out =
+      fmt::format("vnf_classes:\n  - {{name: fw, {}{}}}\n", common, has_sessions || dice.chance(0.7) ? state : "");
   out += fmt::format("  - {{name: nat, {}{}}}\n", it.has_three_tuples ? common : plain + ", rewrites: true", state);
   out += fmt::format("  - {{name: opt, {}, stateful: false{}", common, sometimes(dice, 0.3, ", when_down: pass"));
   out += sometimes(dice, it.of == size::small && !it.has_three_tuples ? 0.2 : 0, ", rewrites: true");

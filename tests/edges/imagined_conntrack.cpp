@@ -29,12 +29,12 @@ const model::connection* imagined_conntrack::see(const model::zoned_tuple& packe
 const model::connection& imagined_conntrack::add(const model::zoned_tuple& original, const model::zoned_tuple& reply,
                                                  std::uint32_t mark) {
   forget(original);
-  const model::connection made{
-      .original = original,
-      .reply = reply,
-      .timeout = timeout_,
-      .mark = mark,
-      .state = reply.tuple.protocol == ip_protocol::tcp ? model::tcp_state::established : model::tcp_state::none};
+  const model::connection made{.original = original,
+                               .reply = reply,
+                               .timeout = timeout_,
+                               .mark = mark,
+                               .state = reply.tuple.protocol == ip_protocol::tcp ? model::tcp_state::established
+                                                                                 : model::tcp_state::none};
   by_reply_[made.reply] = original;
   return entries_.emplace(original, entry{made, now_, now_}).first->second.said;
 }

@@ -25,7 +25,9 @@ std::uint64_t strict_seed() {
 
 /// @param instances each as `fw-1 dc1`.
 std::string catalogue_of(std::string_view chain, const std::vector<std::string>& instances) {
-  auto out = fmt::format("services: [{{name: all, match: [{{protocol: [tcp, udp], destination_ports: 80}}], chain: [{}]}}]\ninstances:\n", chain);
+  auto out = fmt::format(
+      "services: [{{name: all, match: [{{protocol: [tcp, udp], destination_ports: 80}}], chain: [{}]}}]\ninstances:\n",
+      chain);
   for (const auto& each : instances)
     out += fmt::format("  - {{name: {}, class: {}, node: {}}}\n", each.substr(0, each.find(' ')),
                        each.substr(0, each.find('-')), each.substr(each.find(' ') + 1));
@@ -113,9 +115,10 @@ bool tenants_keep_their_zones(std::uint64_t seed, session_rules rules) {
                           "services:\n";
   for (std::uint16_t port = 1; port <= ports; ++port)
     for (const auto tenant : {0, 7})
-      catalogue += fmt::format("  - {{name: s-{0}-{1}, tenant: {0}, match: [{{protocol: tcp, destination_ports: {1}}}], chain: [nat], "
-                               "policy: round-robin}}\n",
-                               tenant, port);
+      catalogue += fmt::format(
+          "  - {{name: s-{0}-{1}, tenant: {0}, match: [{{protocol: tcp, destination_ports: {1}}}], chain: [nat], "
+          "policy: round-robin}}\n",
+          tenant, port);
   strict_network net{catalogue, seed, rules};
   talks all;
   for (std::uint16_t port = 1; port <= ports; ++port)
@@ -154,7 +157,8 @@ bool tuple_is_never_used_twice(std::uint64_t seed, session_rules rules) {
   net.cluster.pass(5s);
   all.append_range(open_some(net, 12));
   const auto outside = all | std::views::transform(&strict_network::talk::outside) | std::ranges::to<std::set>();
-  REQUIRE(std::ranges::count(all, all.front().outside.source, [](const auto& each) { return each.outside.source; }) > 6);
+  REQUIRE(std::ranges::count(all, all.front().outside.source, [](const auto& each) { return each.outside.source; }) >
+          6);
   return outside.size() == all.size();
 }
 
@@ -259,11 +263,13 @@ TEST_CASE("sessions: a drain, an end, a move and an upgrade lose no packet, and 
   CHECK(losses_until(net, all, [&] { return are_named({"fw-1", "nat-1"}); }) == 0);
 
   net.change_instance("nat-1", [](auto& row) { row.next_node = "dc3"; });
-  CHECK(losses_until(net, all, [&] { return net.instances().at("nat-1").node == "dc3" && are_named({"fw-1", "nat-1"}); }) == 0);
+  CHECK(losses_until(net, all,
+                     [&] { return net.instances().at("nat-1").node == "dc3" && are_named({"fw-1", "nat-1"}); }) == 0);
 
   const auto before = net.instances().at("fw-1").recipe;
   change_setup(net, "fw");
-  CHECK(losses_until(net, all, [&] { return net.instances().at("fw-1").recipe != before && are_named({"fw-1", "nat-1"}); }) == 0);
+  CHECK(losses_until(net, all,
+                     [&] { return net.instances().at("fw-1").recipe != before && are_named({"fw-1", "nat-1"}); }) == 0);
   CHECK(net.crossed == std::vector<std::string>{"fw-1", "nat-1"});
 }
 
@@ -272,7 +278,8 @@ TEST_CASE("sessions: a path stays at a NAT that drains until the other one has a
   constexpr std::uint16_t paths = dataplane::max_path_vlan + 6;
   std::string catalogue = "instances: [{name: nat-1, class: nat, node: dc1}]\nservices:\n";
   for (std::uint16_t port = 1; port <= paths; ++port)
-    catalogue += fmt::format("  - {{name: s-{0}, match: [{{protocol: tcp, destination_ports: {0}}}], chain: [nat]}}\n", port);
+    catalogue +=
+        fmt::format("  - {{name: s-{0}, match: [{{protocol: tcp, destination_ports: {0}}}], chain: [nat]}}\n", port);
   strict_network net{catalogue, 0, {}};
   talks all;
   for (std::uint16_t port = 1; port <= paths; ++port) {

@@ -227,8 +227,9 @@ void story::excuse() {
     it.is_unknown_in_store |= it.is_unknown_at_server && is_out(rows);
     if (it.roamed && it.answered > *it.roamed + 1s && !is_out(rows))
       it.roamed.reset();
-    if (forgets_flows() || cluster.now() - it.answered > timeout - 1s || ((it.roamed || it.is_carried) && is_out(rows)) ||
-        is_out(flows_of(users.edge_of(it))) || std::ranges::any_of(it.instances, users.is_lost))
+    if (forgets_flows() || cluster.now() - it.answered > timeout - 1s ||
+        ((it.roamed || it.is_carried) && is_out(rows)) || is_out(flows_of(users.edge_of(it))) ||
+        std::ranges::any_of(it.instances, users.is_lost))
       it.is_excused_until = cluster.now() + between_questions;
   }
 }

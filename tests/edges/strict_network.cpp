@@ -31,8 +31,9 @@ nodes:
     text += fmt::format("  - {{name: {0}, roles: [edge], control: '10.255.0.{1}:7400', "
                         "underlay: {{router: core, rloc: 172.16.{1}.2/30, gateway: 172.16.{1}.1}}",
                         edge, ++number);
-    const auto* const link = edge == "a" ? "gateway: [10.1.0.1/24, '2001:db8:1::1/64']"
-                                         : "gateway: [203.0.113.1/24, '2001:db8:9::1/64'], prefixes: [0.0.0.0/0, '::/0']";
+    const auto* const link = edge == "a"
+                                 ? "gateway: [10.1.0.1/24, '2001:db8:1::1/64']"
+                                 : "gateway: [203.0.113.1/24, '2001:db8:9::1/64'], prefixes: [0.0.0.0/0, '::/0']";
     if (!edge.starts_with("dc"))
       text += fmt::format(", attachments: [{{name: of-0, interface: eth1, {0}}}, "
                           "{{name: of-7, interface: eth2, tenant: 7, {0}}}]",
@@ -91,7 +92,8 @@ std::optional<strict_network::talk> strict_network::open(std::uint8_t protocol, 
 std::optional<strict_network::talk> strict_network::open(const five_tuple& tuple, model::tenant_id tenant) {
   namespace flag = dataplane::tcp_flag;
   const auto outside = send(tuple, tenant, true, flag::syn);
-  if (!outside || !send(outside->reversed(), tenant, false, flag::syn | flag::ack) || !send(tuple, tenant, true, flag::ack))
+  if (!outside || !send(outside->reversed(), tenant, false, flag::syn | flag::ack) ||
+      !send(tuple, tenant, true, flag::ack))
     return std::nullopt;
   return talk{tuple, tenant, *outside};
 }
@@ -113,8 +115,8 @@ void strict_network::receive(const std::string&, const std::string&, const bytes
     arrived_ = dataplane::testing::parsed(frame).tuple;
 }
 
-/// A NAT has an address by the number in its name, and takes the lowest port that is free. Its inside has a zone for each
-/// tag, as with `ct original zone`.
+/// A NAT has an address by the number in its name, and takes the lowest port that is free. Its inside has a zone for
+/// each tag, as with `ct original zone`.
 bytes strict_network::cross(const lasting_functions::function& function, bytes frame) {
   if (!is_of_a_host(frame))
     return frame;
@@ -130,14 +132,16 @@ bytes strict_network::cross(const lasting_functions::function& function, bytes f
       return {};
     model::zoned_tuple reply{parsed.tuple.reversed(), outer_zone};
     if (function.vnf_class.rewrites) {
-      reply.tuple.destination = parse_ip((is_v4_ ? "198.51.100." : "2001:db8:198::") + name.substr(name.size() - 1)).value();
+      reply.tuple.destination =
+          parse_ip((is_v4_ ? "198.51.100." : "2001:db8:198::") + name.substr(name.size() - 1)).value();
       for (reply.tuple.destination_port = 2000; function.conntrack->is_taken(reply);)
         if (++reply.tuple.destination_port == 2000 + public_ports)
           return {};
     }
     entry = &function.conntrack->add(packet, reply, 0);
   }
-  return strict_frame((is_from_client_ ? entry->reply : entry->original).tuple.reversed(), parsed.tcp_flags, parsed.vlan);
+  return strict_frame((is_from_client_ ? entry->reply : entry->original).tuple.reversed(), parsed.tcp_flags,
+                      parsed.vlan);
 }
 
 void strict_network::lose(const std::string& edge) {

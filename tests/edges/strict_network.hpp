@@ -46,7 +46,8 @@ private:
   void receive_in_underlay(const bytes&) override {}
   [[nodiscard]] bytes cross(const lasting_functions::function& function, bytes frame) override;
   /// The tuple that it arrives with.
-  std::optional<five_tuple> send(const five_tuple& tuple, model::tenant_id tenant, bool from_client, std::uint8_t flags);
+  std::optional<five_tuple> send(const five_tuple& tuple, model::tenant_id tenant, bool from_client,
+                                 std::uint8_t flags);
 
   const bool is_v4_;
   std::uint16_t next_port_ = 1000;

@@ -235,7 +235,8 @@ const model::connection* traffic::track(const lasting_functions::function& funct
   if (function.vnf_class.rewrites)
     reply.destination = address_of_nat(function, forward.source);
   marks_.emplace_back(what.connection, function.vnf_class.name);
-  return &function.conntrack->add({forward, parsed.vlan}, {reply, parsed.vlan}, static_cast<std::uint32_t>(marks_.size() - 1));
+  return &function.conntrack->add({forward, parsed.vlan}, {reply, parsed.vlan},
+                                  static_cast<std::uint32_t>(marks_.size() - 1));
 }
 
 void traffic::receive(const std::string& edge, const std::string& attachment, const bytes& frame) {

@@ -399,7 +399,8 @@ void path_programmer::prepare_tag(model::path_id id, const std::string& instance
 path_programmer::room path_programmer::give_tag(model::path_id id, const std::string& instance, const arm_ports& arms) {
   if (vlans_.admit(id, instance))
     return room::now;
-  if (const auto silent = arms.resting.empty() ? make_room(instance, arms) : std::nullopt; silent && arms.resting.empty())
+  if (const auto silent = arms.resting.empty() ? make_room(instance, arms) : std::nullopt;
+      silent && arms.resting.empty())
     unprogram(*silent, context_.southbound.statistics());
   if (!arms.resting.empty())
     return room::soon;
@@ -412,7 +413,8 @@ path_programmer::room path_programmer::give_tag(model::path_id id, const std::st
 
 /// Lets the VLANs of paths without flows rest. Only the switch knows that for sure, as orders may be on their way to
 /// it: so paths that seem idle are removed unless they are used. Those that are not programmed have their VLANs from
-/// before a restart or a move, or with their sessions. If they still lead here they may have silent flows, and keep them.
+/// before a restart or a move, or with their sessions. If they still lead here they may have silent flows, and keep
+/// them.
 /// @return one of those.
 std::optional<model::path_id> path_programmer::make_room(const std::string& instance, const arm_ports& arms) {
   const auto& counted = context_.southbound.statistics();

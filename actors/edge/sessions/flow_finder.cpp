@@ -50,7 +50,7 @@ private:
           found_[entry].push_back({tenant, project(projection_, tuple), row->version, flow->path});
       } else if (const auto made = row ? model::decode<model::translation>(row->value) : std::nullopt;
                  made && made->original) {
-        next.push_back({entry, store::table::flows, tenant, *made->original, *made->original});
+        next.push_back({entry, store::table::flows, tenant, *made->original, made->original});
       }
     }
     std::erase_if(next, [this](const probe& each) {

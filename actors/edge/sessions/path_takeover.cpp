@@ -45,7 +45,8 @@ void path_takeover::look(const versioned_paths& pending) {
 void path_takeover::switch_paths(const versioned_paths& pending) {
   std::vector<versioned_path> changed;
   for (const auto& [id, known] : pending) {
-    if (const auto sent = sent_.find(id); import_.lacks_tag(id) || (sent != sent_.end() && sent->second.first == known->version))
+    if (const auto sent = sent_.find(id);
+        import_.lacks_tag(id) || (sent != sent_.end() && sent->second.first == known->version))
       continue;
     sent_[id] = {known->version, context_.now()};
     import_.note_switched(id, true);
@@ -63,7 +64,8 @@ void path_takeover::switch_paths(const versioned_paths& pending) {
   };
   store::send_in_batches(std::move(changed), write, [this](auto operations, auto some) {
     ++switching_;
-    context_.store.execute(std::move(operations), guard_([this, some = std::move(some)](const store::batch_reply& done) {
+    context_.store.execute(std::move(operations),
+                           guard_([this, some = std::move(some)](const store::batch_reply& done) {
                              --switching_;
                              // Who has lost gets the winner's row from the watch, and tries again.
                              for (std::size_t i = 0; done && i < some.size(); ++i)

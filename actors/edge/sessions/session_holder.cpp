@@ -168,12 +168,13 @@ void session_holder::look_at_leaving(const holder_view& view) {
 /// The store is asked, as the edge's cache may be behind, or have dropped a path.
 void session_holder::look_at_strays(const holder_view& view) {
   const auto now = context_.now();
-  const bool is_abandoned =
-      closed_at_ && (now - *closed_at_ >= closed_time || (view.is_current && view.row == nullptr && view.paths.empty()));
+  const bool is_abandoned = closed_at_ && (now - *closed_at_ >= closed_time ||
+                                           (view.is_current && view.row == nullptr && view.paths.empty()));
   if (is_abandoned)
     (void)writer_.drop(writer_.paths() | std::views::keys | std::ranges::to<std::set>());
-  std::erase_if(strays_,
-                [&](const auto& each) { return view.paths.contains(each.first) || !writer_.paths().contains(each.first); });
+  std::erase_if(strays_, [&](const auto& each) {
+    return view.paths.contains(each.first) || !writer_.paths().contains(each.first);
+  });
   std::vector<model::path_id> due;
   store::batch operations;
   for (const auto id : writer_.paths() | std::views::keys)
@@ -186,22 +187,23 @@ void session_holder::look_at_strays(const holder_view& view) {
     context_.look_later();
   if (due.empty() || std::exchange(is_asking_, true))
     return;
-  context_.store.execute(std::move(operations), guard_([this, due](const store::batch_reply& done) {
-    is_asking_ = false;
-    std::set<model::path_id> left, gone;
-    for (std::size_t i = 0; i < due.size(); ++i) {
-      if (!done || strays_.erase(due[i]) == 0 || owner_.paths.contains(due[i]))
-        continue;
-      const auto& found = (*done)[i].found;
-      if (const auto path = found ? model::decode<model::service_path>(found->value) : std::nullopt; !path)
-        gone.insert(due[i]);
-      else if (!is_named_by(*path, owner_.instance.name))
-        left.insert(due[i]);
-    }
-    (void)writer_.drop(gone); // their flows may be decided again, and come by this instance
-    let_go(left);
-    writer_.look();
-  }));
+  context_.store.execute(
+      std::move(operations), guard_([this, due](const store::batch_reply& done) {
+        is_asking_ = false;
+        std::set<model::path_id> left, gone;
+        for (std::size_t i = 0; i < due.size(); ++i) {
+          if (!done || strays_.erase(due[i]) == 0 || owner_.paths.contains(due[i]))
+            continue;
+          const auto& found = (*done)[i].found;
+          if (const auto path = found ? model::decode<model::service_path>(found->value) : std::nullopt; !path)
+            gone.insert(due[i]);
+          else if (!is_named_by(*path, owner_.instance.name))
+            left.insert(due[i]);
+        }
+        (void)writer_.drop(gone); // their flows may be decided again, and come by this instance
+        let_go(left);
+        writer_.look();
+      }));
 }
 
 void session_holder::let_go(const std::set<model::path_id>& paths) {

@@ -2,9 +2,9 @@
 // The sessions of one instance of this edge, through its life.
 //
 //   start     it gets the sessions that a former function of its name has left, on the paths that still cross it
-//   running   its entries are stored; it takes over the paths that are handed to it, and lets go of those that have left
-//   leaving   it takes no more flows: all its entries are stored, however young, and then its paths may be handed on
-//   closed    its function has ended, or has been made elsewhere; its rows stay until its paths have left
+//   running   its entries are stored; it takes over the paths that are handed to it, and lets go of those that have
+//   left leaving   it takes no more flows: all its entries are stored, however young, and then its paths may be handed
+//   on closed    its function has ended, or has been made elsewhere; its rows stay until its paths have left
 //
 // Threading: used only from within the session keeper.
 

@@ -97,7 +97,10 @@ void session_import::look() {
   if (!is_live_ || is_checking_ || editing_ > 0 || !queue_.empty() || !children_.empty() || asked_round_ == round_)
     return;
   asked_round_ = round_;
-  writer_.after_storing(guard_([this, round = round_] { stored_round_ = round; next_tags_ = context_.now() + between_asks_for_tags; }));
+  writer_.after_storing(guard_([this, round = round_] {
+    stored_round_ = round;
+    next_tags_ = context_.now() + between_asks_for_tags;
+  }));
 }
 
 void session_import::check_some() {

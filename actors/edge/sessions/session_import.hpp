@@ -1,5 +1,6 @@
 #pragma once
-// Gives an instance the sessions that a source has on some paths: another instance, or a former function of its own name.
+// Gives an instance the sessions that a source has on some paths: another instance, or a former function of its own
+// name.
 //
 // It watches the source's rows, as one that leaves goes on forwarding until its paths are switched. A row is restored
 // only if it is of the instance's class, and its flow is still the same. What is restored is stored under the new

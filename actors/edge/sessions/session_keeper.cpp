@@ -84,10 +84,11 @@ void session_keeper::keep(const model::vnf_instance& instance) {
       tell(edge_names::vnf_host(settings_.node), sessions_restored{name});
     return;
   }
-  its.holder = std::make_unique<session_holder>(context_, session_owner{instance, std::move(table)}, listener_for(name));
+  its.holder =
+      std::make_unique<session_holder>(context_, session_owner{instance, std::move(table)}, listener_for(name));
   if (its.paths == 0) {
-    its.paths =
-        state_.subscribe(topic::paths_across(name), [this, name](const state_event& event) { follow_path(name, event); });
+    its.paths = state_.subscribe(topic::paths_across(name),
+                                 [this, name](const state_event& event) { follow_path(name, event); });
     its.row = state_.subscribe(topic::instance(name), [this, &its](const state_event& event) {
       its.has_row |= event.what == store::watch_event::kind::live;
       if (event.is_change())
@@ -105,9 +106,8 @@ session_holder::listener session_keeper::listener_for(const std::string& instanc
     const auto agent = directory_->find(edge_names::switch_agent(settings_.node));
     if (!agent) // sessions that need a tag are lost then
       return done();
-    request(agent, admission_timeout, admit_paths{instance, paths}).then([done] { done(); }, [done](const caf::error&) {
-      done();
-    });
+    request(agent, admission_timeout, admit_paths{instance, paths})
+        .then([done] { done(); }, [done](const caf::error&) { done(); });
   };
   return {[this, instance] { tell(edge_names::vnf_host(settings_.node), sessions_restored{instance}); },
           [this, instance] { tell(edge_names::path_keeper(settings_.node), sessions_stored{instance}); }, admit};
@@ -119,7 +119,8 @@ void session_keeper::follow_path(const std::string& instance, const state_event&
   const auto id = model::keys::parse_path(event.entry.key);
   if (!id || !event.is_change())
     return;
-  if (const auto* path = event.now<model::service_path>(); path != nullptr && std::ranges::contains(path->names(), instance))
+  if (const auto* path = event.now<model::service_path>();
+      path != nullptr && std::ranges::contains(path->names(), instance))
     paths_[instance].insert_or_assign(*id, versioned_path{*path, event.entry.version});
   else
     paths_[instance].erase(*id);
@@ -185,8 +186,12 @@ runtime::state_entries session_keeper::state_summary() const {
     waiting += its.holder->writer().waiting();
     reserved += its.holder->reservations();
   }
-  return {{"instances", instances_.size()}, {"sessions", sessions}, {"waiting", waiting},
-          {"reserved", reserved},           {"restored", counts_.restored}, {"lost", counts_.lost},
+  return {{"instances", instances_.size()},
+          {"sessions", sessions},
+          {"waiting", waiting},
+          {"reserved", reserved},
+          {"restored", counts_.restored},
+          {"lost", counts_.lost},
           {"store_failures", counts_.store_failures}};
 }
 

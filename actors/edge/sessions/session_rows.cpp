@@ -60,8 +60,7 @@ void session_rows::write_some() {
     its.is_due = false;
     if (its.is_in_batch)
       continue;
-    if (its.is_wanted ? !its.is_sent : its.may_be_stored)
-{
+    if (its.is_wanted ? !its.is_sent : its.may_be_stored) {
       its.is_in_batch = true;
       batch_.push_back(due_.front());
     } else if (!its.is_wanted) {

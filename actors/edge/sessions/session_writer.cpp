@@ -141,7 +141,9 @@ void session_writer::take(const std::vector<model::connection>& asked,
 const found_flow* session_writer::choose(const model::connection& entry, const std::vector<found_flow>& among,
                                          const model::tags_by_path& tags) const {
   const auto zone = std::max(entry.original.zone, entry.reply.zone);
-  const auto is_by_zone = [&](const found_flow& each) { return tags.contains(each.path) && tags.at(each.path) == zone; };
+  const auto is_by_zone = [&](const found_flow& each) {
+    return tags.contains(each.path) && tags.at(each.path) == zone;
+  };
   const auto is_here = [this](const found_flow& each) { return owner_.paths.contains(each.path); };
   if (const auto by_zone = std::ranges::find_if(among, is_by_zone); by_zone != among.end())
     return &*by_zone;

@@ -13,6 +13,7 @@
 #include <deque>
 #include <map>
 #include <set>
+#include <unordered_map>
 
 namespace glocal::actors {
 
@@ -77,7 +78,7 @@ private:
   const session_owner& owner_;
   session_rows rows_{context_};
   /// By original tuple.
-  std::map<model::zoned_tuple, known_entry> entries_;
+  std::unordered_map<model::zoned_tuple, known_entry, model::hash_of_zoned_tuple> entries_;
   std::map<model::path_id, std::size_t> paths_;
   /// Those that are being looked up stay in front until the store has answered; and how many have left.
   std::deque<model::zoned_tuple> unfound_;

@@ -319,7 +319,8 @@ const std::string* path_steering::class_at(const model::service_path& path, std:
 std::vector<path_steering::change> path_steering::repairs() {
   auto suspects = crossings_.of(std::string{model::bypassed});
   for (const auto& [name, mine] : here_)
-    if (const auto& across = crossings_.of(name); !across.empty() && (is_lost(name, *across.begin()) || is_leaving(name)))
+    if (const auto& across = crossings_.of(name);
+        !across.empty() && (is_lost(name, *across.begin()) || is_leaving(name)))
       suspects.insert(across.begin(), across.end());
   suspects.insert(stranded_.begin(), stranded_.end());
   suspects.insert(orphaned_.begin(), orphaned_.end());
@@ -346,7 +347,8 @@ std::optional<path_steering::change> path_steering::repaired(const known_path& k
   for (std::uint32_t i = 0; i < path.instances.size(); ++i) {
     auto& name = path.instances[i];
     const bool is_bypassed = name == model::bypassed, is_others = !is_bypassed && !here_.contains(name);
-    if ((is_others && !may_stand_in(known)) || std::ranges::contains(path.handovers, i, &model::path_handover::position))
+    if ((is_others && !may_stand_in(known)) ||
+        std::ranges::contains(path.handovers, i, &model::path_handover::position))
       continue;
     const auto* vnf_class = is_bypassed || is_lost(name, path.id) || is_leaving(name) ? class_at(path, i) : nullptr;
     if (vnf_class == nullptr || (is_bypassed && is_stateful(*vnf_class)))
@@ -429,8 +431,8 @@ std::optional<std::string> path_steering::replacement(const std::string& vnf_cla
       offer(each.instance, each.node, static_cast<double>(each.flows), each.capacity);
   };
   const auto& named_heir = own_row != instances_.end() ? own_row->second.heir : lost;
-  if (const auto row = instances_.find(named_heir); row != instances_.end() && row->second.vnf_class == vnf_class &&
-                                                    is_here(named_heir) && row->second.takes_flows())
+  if (const auto row = instances_.find(named_heir);
+      row != instances_.end() && row->second.vnf_class == vnf_class && is_here(named_heir) && row->second.takes_flows())
     offer(named_heir, row->second.node, 0, row->second.capacity);
   if (const auto large = large_classes_.find(vnf_class); usable.empty() && large != large_classes_.end())
     for (const auto* each : large->second.draw(near_edges, random_))

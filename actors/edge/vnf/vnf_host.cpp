@@ -172,7 +172,8 @@ void vnf_host::instantiate(const model::instantiate_request& wanted, reply_promi
 bool vnf_host::keep_sessions(const std::string& name) {
   auto& instance = hosted_.at(name).instance;
   instance.carries_sessions = driver_->sessions_of(name) != nullptr;
-  if (const auto keeper = directory_->find(edge_names::session_keeper(settings_.node)); keeper && instance.carries_sessions)
+  if (const auto keeper = directory_->find(edge_names::session_keeper(settings_.node));
+      keeper && instance.carries_sessions)
     send(keeper, actors::keep_sessions{instance});
   return instance.carries_sessions;
 }

@@ -2,10 +2,10 @@
 // Makes and destroys this node's VNF instances when the central MANO asks for it (schema/mano.capnp).
 //
 // instantiate: driver starts the function → the switch opens its arms → a monitor watches it → the answer says where it
-// is. One that carries sessions gets those of its former self before its arms are opened. Asking again for what runs is answered at once, so the MANO may repeat itself. Steps that block (the driver's)
-// run in detached actors (driver_calls.hpp).
-// terminate, when quiet: of an instance that has moved away or was drained. Its monitor ends at once, as the new place
-// has one; its ports go, and the answer comes, when nothing has passed them for `quiet_time`.
+// is. One that carries sessions gets those of its former self before its arms are opened. Asking again for what runs is
+// answered at once, so the MANO may repeat itself. Steps that block (the driver's) run in detached actors
+// (driver_calls.hpp). terminate, when quiet: of an instance that has moved away or was drained. Its monitor ends at
+// once, as the new place has one; its ports go, and the answer comes, when nothing has passed them for `quiet_time`.
 // Orders about one instance do not overtake each other: while it is being started or ended the other is refused, and
 // the MANO asks again.
 // An instance is not said to run before a check has come through it, for which it has its class's `startup_timeout`.

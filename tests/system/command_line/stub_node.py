@@ -6,6 +6,7 @@ JSON and does nothing else. Behaviour is chosen by files in $STUB_DIR: NODE.fail
 
 import argparse
 import collections
+import functools
 import http.server
 import json
 import os
@@ -35,11 +36,16 @@ if of_node("fails").exists():
     sys.exit("this stub was told to fail")
 
 
+@functools.cache
+def answers(_changed_at):
+    return json.loads(of_node("json").read_text())
+
+
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         pages = {"/api/v1/status": {"node": options.node, "ready": not of_node("slow").exists(), "pid": os.getpid(), "uptime_s": 75.5}}
         if of_node("json").exists():
-            for path, more in json.loads(of_node("json").read_text()).items():
+            for path, more in answers(of_node("json").stat().st_mtime_ns).items():
                 pages.setdefault(path, {}).update(more)
         # It selects no flows, but counts them.
         path = re.sub(r"(?<=/flows\?)(contains|path|count)=[^&]*&?", "", self.path).removesuffix("?")

@@ -232,7 +232,11 @@ except TimeoutError: print("nothing")
 
     def test_of_more_flows_than_a_search_keeps_each_is_listed_counted_and_found(self):
         flows = [{"tuple": f"flow {number:06}", "path": 4} for number in range(250_001)]
-        (self.stub_dir / "sub-edge.json").write_text(json.dumps({"/api/v1/paths": {"paths": [{"id": 4}]}, "/api/v1/flows": {"flows": flows}}))
+        # In pages, as a node gives them: the command waits only a few seconds for each.
+        pages = {f"/api/v1/flows?continuation={first}".removesuffix("?continuation=0"):
+                 {"flows": flows[first:first + 10_000]} | ({"continuation": str(first + 10_000)} if first < 250_000 else {})
+                 for first in range(0, len(flows), 10_000)}
+        (self.stub_dir / "sub-edge.json").write_text(json.dumps({"/api/v1/paths": {"paths": [{"id": 4}]}} | pages))
         self.up()
         self.assertEqual(self.glocal("flow", "ls").stdout.count("flow "), 250_001)
         listed = self.glocal("flow", "show", "flow", expect=7)

@@ -3,6 +3,8 @@
 #include "tools/glocal/answers.hpp"
 #include "tools/glocal/table.hpp"
 
+#include <spdlog/fmt/fmt.h>
+
 namespace glocal::cli {
 
 upgrade_progress progress_of_upgrade(const nlohmann::json& instances, const std::set<std::string>& classes) {
@@ -12,20 +14,22 @@ upgrade_progress progress_of_upgrade(const nlohmann::json& instances, const std:
     if (!classes.contains(cell(at(row, {"class"}))))
       continue;
     const auto name = cell(at(row, {"name"}));
-    const auto &phase = at(row, {"phase"}), &heir = at(row, {"successor_of"}), &error = at(row, {"last_error"});
+    const auto& phase = at(row, {"phase"});
+    const auto heir = said_text(at(row, {"successor_of"})), error = said_text(at(row, {"last_error"}));
     if (at(row, {"outdated"}) != true) {
-      if (phase != "starting" || !heir.is_string() || heir == "")
+      if (phase != "starting" || heir.empty())
         continue;
-      starting = "successor " + name + " of " + cell(heir) + " is starting";
-      if (error != "")
-        out.failure = "successor " + name + " of " + cell(heir) + " did not start: " + cell(error) + "\n" + cell(heir) +
-                      " goes on with the former version. The successor is tried again until the class is changed or " +
-                      "rolled back; 'glocal vnf logs " + name + "' has its output.";
+      starting = fmt::format("successor {} of {} is starting", name, heir);
+      if (!error.empty())
+        out.failure = fmt::format("successor {0} of {1} did not start: {2}\n{1} goes on with the former version. The "
+                                  "successor is tried again until the class is changed or rolled back; "
+                                  "'glocal vnf logs {0}' has its output.",
+                                  name, heir, error);
       continue;
     }
     const bool is_healthy = at(row, {"healthy"}) == true, is_leaving = phase == "replacing" || phase == "ending";
     if (at(row, {"lacks_successor"}) == true && phase == "running")
-      out.failure = name + ": " + cell(error);
+      out.failure = fmt::format("{}: {}", name, error);
     // One that hands its paths on is waited for: a connection that uses the tuple of a flow again would cross it.
     if (at(row, {"gets_new_flows"}) == true || (is_healthy && phase == "running") ||
         (is_healthy && is_leaving && at(row, {"waits_for_flows"}) != true))

@@ -19,6 +19,7 @@ struct upgrade_progress {
   bool is_starting = false;
 };
 
-[[nodiscard]] upgrade_progress progress_of_upgrade(const nlohmann::json& instances, const std::set<std::string>& classes);
+[[nodiscard]] upgrade_progress progress_of_upgrade(const nlohmann::json& instances,
+                                                   const std::set<std::string>& classes);
 
 } // namespace glocal::cli

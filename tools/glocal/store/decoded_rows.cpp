@@ -180,7 +180,8 @@ std::optional<std::string> decoded_key(std::string_view table, std::string_view 
   if (!flow)
     return std::nullopt;
   auto tuple = to_string(flow->second);
-  return std::string{names} + std::to_string(flow->first) + "/" + tuple.insert(tuple.find('>'), "<"); // a key has no direction
+  return std::string{names} + std::to_string(flow->first) + "/" +
+         tuple.insert(tuple.find('>'), "<"); // a key has no direction
 }
 
 nlohmann::ordered_json decoded_value(std::string_view table, std::string_view key, std::string_view value) {
