@@ -78,8 +78,11 @@ struct session {
   std::uint16_t tag = 0;
   connection entry{};
 
-  /// Whether a row of table `flows` under its key still stands for the same connection.
+  /// Whether a row of table `flows` under its key still stands for the same connection. One of UDP lasts as long as its
+  /// entry, also when an ICMP error ends its flow and the next one has another path; unless a zone ties it to the path.
   [[nodiscard]] bool is_of(const flow_record& row, std::uint64_t version) const noexcept {
+    if (flow.protocol == ip_protocol::udp)
+      return row.path == path || (entry.original.zone == 0 && entry.reply.zone == 0);
     return row.path == path && (version == flow_version || row.is_resumed);
   }
   bool operator==(const session&) const = default;

@@ -218,6 +218,23 @@ TEST_CASE("sessions: they outlive restarts of the clients' edge and of their own
   CHECK(broken_among(net, {all.begin() + 1, all.end()}) == 0);
 }
 
+TEST_CASE("sessions: an entry of UDP is carried over although its flow has ended, and was decided again") {
+  const auto seed = strict_seed();
+  INFO("seed " << seed);
+  strict_network net{catalogue_of("fw", {"fw-1 dc1"}), seed, {}};
+  const talks all{net.open(ip_protocol::udp).value()};
+  net.cluster.pass(2s);
+  const auto row = net.cluster.scan(store::table::flows).value().at(0);
+  net.cluster.pass(net.cluster.config.flow.idle_timeout + 5s);
+  REQUIRE(net.cluster.scan(store::table::flows).value().empty());
+  REQUIRE(net.passes(all.front(), true));
+  REQUIRE(net.cluster.scan(store::table::flows).value().at(0).version != row.version);
+  net.start_instance("fw-2", "fw", "dc2");
+  net.lose("dc1");
+  net.cluster.pass(3s);
+  CHECK(broken_among(net, all) == 0);
+}
+
 TEST_CASE("sessions: without the store flows stay where they are, and go on when it is back") {
   const auto seed = strict_seed();
   INFO("seed " << seed);

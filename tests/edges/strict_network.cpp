@@ -18,7 +18,7 @@ node::cluster_config strict_file(const std::string& catalogue, std::uint64_t see
 management: 10.255.0.0/24
 underlay: {{mtu: 1700, routers: [core]}}
 store: {{lease_ttl: 10s{}}}
-flow: {{capacity: 1024, closed_linger: 1s}}
+flow: {{capacity: 1024, closed_linger: 1s, idle_timeout: 60s}}
 vnf_classes:
   - {{name: fw, setup: ['true'], sessions: true}}
   - {{name: other, setup: ['true'], sessions: true}}

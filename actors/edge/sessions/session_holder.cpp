@@ -200,7 +200,8 @@ void session_holder::look_at_strays(const holder_view& view) {
           else if (!is_named_by(*path, owner_.instance.name))
             left.insert(due[i]);
         }
-        (void)writer_.drop(gone); // their flows may be decided again, and come by this instance
+        // Their flows may be decided again, and come by this instance.
+        closed_at_ ? (void)writer_.drop(gone) : writer_.find_again(gone);
         let_go(left);
         writer_.look();
       }));

@@ -41,15 +41,19 @@ void session_import::follow(const store::watch_event& event) {
     return;
   its.session = std::move(now);
   its.version = event.entry.version;
-  if (its.restored_as || is_wanted(its)) {
+  if (its.restored_as || may_be_wanted(its)) {
     enqueue(row);
     context_.look_soon();
   }
 }
 
 bool session_import::is_wanted(const source_row& row) const {
-  return row.session && paths_.contains(row.session->path) && !is_closed(row.session->entry.state) &&
-         row.session->holder != owner_.table->identity() &&
+  return may_be_wanted(row) && paths_.contains(row.session->path);
+}
+
+bool session_import::may_be_wanted(const source_row& row) const {
+  return row.session && (paths_.contains(row.session->path) || row.session->flow.protocol == ip_protocol::udp) &&
+         !is_closed(row.session->entry.state) && row.session->holder != owner_.table->identity() &&
          (row.session->vnf_class == owner_.instance.vnf_class || !context_.settings.rules.checks_class);
 }
 
@@ -117,11 +121,12 @@ void session_import::check_some() {
   for (; !from.empty() && rows.size() < sessions_restored_at_once; from.pop_front()) {
     auto& its = from.front()->second;
     its.is_queued = false;
-    if (is_wanted(its)) {
+    if (may_be_wanted(its)) {
       rows.push_back(from.front());
       operations.emplace_back(
           store::get_op{store::table::flows, model::keys::flow(its.session->tenant, its.session->flow)});
-      wished.emplace(its.session->path, its.session->tag);
+      if (is_wanted(its))
+        wished.emplace(its.session->path, its.session->tag);
     } else if (its.restored_as) {
       edits.erased.push_back(*std::exchange(its.restored_as, {}));
     }
@@ -139,13 +144,17 @@ void session_import::check_some() {
     }
     std::vector<rows_by_key::value_type*> good;
     for (std::size_t i = 0; i < rows.size(); ++i) {
-      const auto& its = rows[i]->second;
+      auto& its = rows[i]->second;
       const auto& found = done ? (*done)[i].found : std::nullopt;
       const auto flow = found ? model::decode<model::flow_record>(found->value) : std::nullopt;
       if (!done)
         enqueue(*rows[i]);
-      else if (!its.is_queued && is_wanted(its) &&
-               ((flow && its.session->is_of(*flow, found->version)) || !context_.settings.rules.checks_flow))
+      if (its.is_queued || !its.session)
+        continue;
+      const bool is_same = flow && its.session->is_of(*flow, found->version);
+      if (is_same)
+        its.session->path = flow->path;
+      if (is_wanted(its) && (is_same || !context_.settings.rules.checks_flow))
         good.push_back(rows[i]);
     }
     restore(good);

@@ -69,6 +69,8 @@ private:
 
   void follow(const store::watch_event& event);
   void enqueue(rows_by_key::value_type& row);
+  /// Its flow is worth reading: that of UDP may be on a wanted path by now.
+  [[nodiscard]] bool may_be_wanted(const source_row& row) const;
   [[nodiscard]] bool is_wanted(const source_row& row) const;
   void check_some();
   void ask_for_tags_again();

@@ -55,6 +55,18 @@ std::vector<model::zoned_tuple> session_writer::drop(const std::set<model::path_
   return out;
 }
 
+void session_writer::find_again(const std::set<model::path_id>& paths) {
+  if (paths.empty())
+    return;
+  for (auto& [name, its] : entries_)
+    if (paths.contains(its.row.path)) {
+      withdraw(its);
+      its.row.path = 0;
+      its.attempts = 0;
+      enqueue(name, its);
+    }
+}
+
 void session_writer::enqueue(const model::zoned_tuple& name, known_entry& its) {
   if (!std::exchange(its.is_queued, true))
     unfound_.push_back(name);

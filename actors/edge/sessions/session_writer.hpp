@@ -35,6 +35,8 @@ public:
   void adopt(model::session row);
   /// Erases the rows of these paths. @return the original tuples of their entries.
   [[nodiscard]] std::vector<model::zoned_tuple> drop(const std::set<model::path_id>& paths);
+  /// These paths have gone. The flows of their entries are looked up again.
+  void find_again(const std::set<model::path_id>& paths);
   /// Goes on with what waits. Call it after the calls above, and in each look.
   void look();
 

@@ -23,7 +23,7 @@ def test_a_connection_outlives_changes_of_attachments_tables_lcores_rlocs_and_no
     file["flow"]["capacity"] = 65536
     file.node("dc1")["underlay"]["rloc"] = "172.16.2.2/29"
     # The ports of an instance follow those of the attachments.
-    file.add("vnf_classes", name="near", setup=["true"])
+    file.add("vnf_classes", name="near", setup=["true"], sessions=False)
     file.add_instance("near-1", "near", "sub-edge")
     file.service("web")["chain"].insert(0, "near")
     without_guests = file.copy()
