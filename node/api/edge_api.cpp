@@ -21,7 +21,8 @@ public:
     for (auto& row : tables.front())
       rows_.emplace(row.key, row);
     for (const auto& row : tables.back())
-      if (const auto instance = model::decode<model::vnf_instance>(row.value))
+      if (const auto instance = model::decode<model::vnf_instance>(row.value);
+          instance && instance->phase != model::instance_phase::drained)
         instances_[instance->node].push_back(instance->name);
   }
 
