@@ -222,6 +222,7 @@ struct Session {
   path @6 :UInt32;
   tag @7 :UInt16;
   entry @8 :Connection;
+  isOfTranslation @9 :Bool;
 
   struct Connection {
     # A conntrack entry. Numbers are those of Linux's ctnetlink.

@@ -90,7 +90,7 @@ inline auto all() {
       chain_answer{{{{"fw-1", "-"}, "", "by lot", "mine.lua:1: no"}, {{}, "firewall"}}},
       service_path{0xabcdee, "web", {"fw-1", "opt-2"}, 7, {{1, "opt-3"}}},
       flow_record{"web", "sub-edge", 0xabcdee, tuple, 7, "kim", true, true},
-      session{"firewall", 77, "fw-2", 7, tuple, 1234, 0xabcdee, 3, entry},
+      session{"firewall", 77, "fw-2", 7, tuple, 1234, 0xabcdee, 3, entry, true},
       translation{"nat-1", "dc1", 0xabcdee, 7, tuple.reversed(), tuple},
       translation{"nat-1", "dc1", 0xabcdee, 7, tuple},
       instance_status{"fw-1", "firewall", 3, 9, true, 100, 12345, 678910, 1.5, 0.25, 4096, "not running"},

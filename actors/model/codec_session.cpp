@@ -69,12 +69,13 @@ void write(schema::Session::Builder out, const session& value) {
   out.setFlowVersion(value.flow_version);
   out.setPath(value.path);
   out.setTag(value.tag);
+  out.setIsOfTranslation(value.is_of_translation);
   write(out.initEntry(), value.entry);
 }
 
 session read(schema::Session::Reader in) {
-  return {read(in.getVnfClass()), in.getHolder(), read(in.getOrigin()), in.getTenant(),     read(in.getFlow()),
-          in.getFlowVersion(),    in.getPath(),   in.getTag(),          read(in.getEntry())};
+  return {read(in.getVnfClass()), in.getHolder(), read(in.getOrigin()), in.getTenant(),      read(in.getFlow()),
+          in.getFlowVersion(),    in.getPath(),   in.getTag(),          read(in.getEntry()), in.getIsOfTranslation()};
 }
 
 } // namespace

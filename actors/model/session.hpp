@@ -77,6 +77,9 @@ struct session {
   /// Of the path, at an instance that rewrites.
   std::uint16_t tag = 0;
   connection entry{};
+  /// A function before it has rewritten the flow, and not said of what. Then `flow` names a row of table
+  /// `translations`.
+  bool is_of_translation = false;
 
   /// Whether a row of table `flows` under its key still stands for the same connection. One of UDP lasts as long as its
   /// entry, also when an ICMP error ends its flow and the next one has another path; unless a zone ties it to the path.

@@ -51,6 +51,8 @@ private:
       } else if (const auto made = row ? model::decode<model::translation>(row->value) : std::nullopt;
                  made && made->original) {
         next.push_back({entry, store::table::flows, tenant, *made->original, made->original});
+      } else if (made) {
+        found_[entry].push_back({tenant, project(projection_, tuple), row->version, made->path, true});
       }
     }
     std::erase_if(next, [this](const probe& each) {

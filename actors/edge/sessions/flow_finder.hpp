@@ -21,6 +21,8 @@ struct found_flow {
   five_tuple tuple;
   store::revision version = 0;
   model::path_id path = 0;
+  /// As in model::session.
+  bool is_translation = false;
 };
 /// For each entry its flows, of which several tenants may have one each. Nothing when the store has not answered.
 using found_flows = std::optional<std::vector<std::vector<found_flow>>>;

@@ -10,6 +10,13 @@ namespace {
 constexpr std::size_t sessions_restored_at_once = 2000;
 constexpr std::chrono::milliseconds pause_after_failed_check{100}, between_asks_for_tags{500};
 
+std::optional<model::flow_record> flow_in(const std::string& value, const model::session& of) {
+  if (!of.is_of_translation)
+    return model::decode<model::flow_record>(value);
+  const auto made = model::decode<model::translation>(value);
+  return made ? std::optional{model::flow_record{{}, {}, made->path, made->translated, made->tenant}} : std::nullopt;
+}
+
 } // namespace
 
 session_import::session_import(const session_context& context, const session_owner& owner, session_writer& writer,
@@ -124,7 +131,8 @@ void session_import::check_some() {
     if (may_be_wanted(its)) {
       rows.push_back(from.front());
       operations.emplace_back(
-          store::get_op{store::table::flows, model::keys::flow(its.session->tenant, its.session->flow)});
+          store::get_op{its.session->is_of_translation ? store::table::translations : store::table::flows,
+                        model::keys::flow(its.session->tenant, its.session->flow)});
       if (is_wanted(its))
         wished.emplace(its.session->path, its.session->tag);
     } else if (its.restored_as) {
@@ -146,11 +154,11 @@ void session_import::check_some() {
     for (std::size_t i = 0; i < rows.size(); ++i) {
       auto& its = rows[i]->second;
       const auto& found = done ? (*done)[i].found : std::nullopt;
-      const auto flow = found ? model::decode<model::flow_record>(found->value) : std::nullopt;
       if (!done)
         enqueue(*rows[i]);
       if (its.is_queued || !its.session)
         continue;
+      const auto flow = found ? flow_in(found->value, *its.session) : std::nullopt;
       const bool is_same = flow && its.session->is_of(*flow, found->version);
       if (is_same)
         its.session->path = flow->path;

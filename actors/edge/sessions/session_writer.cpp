@@ -143,6 +143,7 @@ void session_writer::take(const std::vector<model::connection>& asked,
     row.tenant = flow->tenant;
     row.flow = flow->tuple;
     row.flow_version = flow->version;
+    row.is_of_translation = flow->is_translation;
     row.path = flow->path;
     row.tag = tags.contains(flow->path) ? tags.at(flow->path) : std::uint16_t{0};
     publish(its);
