@@ -15,7 +15,8 @@ upgrade_progress progress_of_upgrade(const nlohmann::json& instances, const std:
       continue;
     const auto name = cell(at(row, {"name"}));
     const auto& phase = at(row, {"phase"});
-    const auto heir = said_text(at(row, {"successor_of"})), error = said_text(at(row, {"last_error"}));
+    const auto text_of = [](const nlohmann::json& said) { return said.is_string() ? said.get<std::string>() : ""; };
+    const auto heir = text_of(at(row, {"successor_of"})), error = text_of(at(row, {"last_error"}));
     if (at(row, {"outdated"}) != true) {
       if (phase != "starting" || heir.empty())
         continue;
