@@ -26,8 +26,8 @@ void path_takeover::look(const versioned_paths& pending) {
   std::erase_if(sent_, [this](const auto& each) { return context_.now() - each.second.second >= takeover_linger; });
   auto wanted = pending | std::views::keys | std::ranges::to<std::set>();
   for (const auto id : sent_ | std::views::keys)
-    if (owner_.paths.contains(id))
-      wanted.insert(id);
+    if (owner_.paths.contains(id) && wanted.insert(id).second) // it crosses this instance by now
+      import_.note_switched(id, true);
   const auto can_wait = [this](const auto& each) {
     return std::ranges::any_of(each.second->path.handovers, [this](const model::path_handover& handover) {
       return handover.can_wait && handover.heir == owner_.instance.name;
@@ -67,14 +67,20 @@ void path_takeover::switch_paths(const versioned_paths& pending) {
     context_.store.execute(std::move(operations),
                            guard_([this, some = std::move(some)](const store::batch_reply& done) {
                              --switching_;
-                             // Who has lost gets the winner's row from the watch, and tries again.
                              for (std::size_t i = 0; done && i < some.size(); ++i)
-                               import_.note_switched(some[i].path.id, (*done)[i].ok());
+                               if (!(*done)[i].ok())
+                                 note_conflict(some[i]);
                              if (done)
                                report(static_cast<std::size_t>(std::ranges::count_if(*done, &store::op_result::ok)));
                              context_.look_soon();
                            }));
   });
+}
+
+/// Who has lost gets the winner's row from the watch, and tries again. That attempt may have been answered already.
+void path_takeover::note_conflict(const versioned_path& tried) {
+  if (const auto sent = sent_.find(tried.path.id); sent != sent_.end() && sent->second.first == tried.version)
+    import_.note_switched(tried.path.id, false);
 }
 
 void path_takeover::report(std::size_t paths) {

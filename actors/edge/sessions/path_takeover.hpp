@@ -31,6 +31,7 @@ public:
 
 private:
   void switch_paths(const versioned_paths& pending);
+  void note_conflict(const versioned_path& tried);
   void report(std::size_t paths);
 
   const session_context& context_;
