@@ -29,8 +29,9 @@ add_subdirectory(roles)
 
 # Sets in the store and at an edge, and RADIUS accounting as a source of their members.
 glocal_folder(glocal_sets sets LINKS glocal_config glocal_actors_edge_shared)
-glocal_folder(glocal_radius radius LINKS glocal_sets)
-glocal_test(sets_test THREADS "[threads]" FOLDERS sets radius LINKS glocal_radius)
+glocal_folder(glocal_subscribers subscribers LINKS glocal_sets nlohmann_json::nlohmann_json)
+glocal_folder(glocal_radius radius LINKS glocal_subscribers)
+glocal_test(sets_test THREADS "[threads]" FOLDERS sets subscribers radius LINKS glocal_radius)
 glocal_fuzzer(set_head_fuzz SOURCES sets/set_head_fuzz.cpp LINKS glocal_sets)
 glocal_fuzzer(radius_fuzz SOURCES radius/radius_fuzz.cpp LINKS glocal_radius)
 

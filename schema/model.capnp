@@ -139,6 +139,7 @@ struct Service {
   decide @10 :UInt8;
   sets @11 :List(MatchSets);
   inbound @12 :UInt8;
+  action @13 :UInt8;
 }
 
 struct MatchSets {
@@ -147,6 +148,14 @@ struct MatchSets {
   set @1 :Text;
   sourceSet @2 :Text;
   destinationSet @3 :Text;
+  except @4 :List(Exception);
+
+  struct Exception {
+    match @0 :RuleMatch;
+    set @1 :Text;
+    sourceSet @2 :Text;
+    destinationSet @3 :Text;
+  }
 }
 
 struct ChainBranch {

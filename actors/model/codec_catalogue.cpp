@@ -288,13 +288,26 @@ std::vector<dataplane::rule_match> read(capnp::List<schema::RuleMatch>::Reader i
   return out;
 }
 
+void write_names(auto out, const named_sets& names) {
+  out.setSet(text(names.set));
+  out.setSourceSet(text(names.source_set));
+  out.setDestinationSet(text(names.destination_set));
+}
+
+named_sets read_names(auto in) {
+  return {read(in.getSet()), read(in.getSourceSet()), read(in.getDestinationSet())};
+}
+
 void write(capnp::List<schema::MatchSets>::Builder out, const sets_by_match& value) {
   for (unsigned i = 0; const auto& [match, names] : value) {
     auto one = out[i++];
     one.setMatch(match);
-    one.setSet(text(names.set));
-    one.setSourceSet(text(names.source_set));
-    one.setDestinationSet(text(names.destination_set));
+    write_names(one, names);
+    auto except = one.initExcept(static_cast<unsigned>(names.except.size()));
+    for (unsigned k = 0; k < names.except.size(); ++k) {
+      write(except[k].initMatch(), names.except[k].match);
+      write_names(except[k], names.except[k].sets);
+    }
   }
 }
 
@@ -303,7 +316,9 @@ sets_by_match read(capnp::List<schema::MatchSets>::Reader in, std::size_t matche
   for (const auto each : in) {
     if (each.getMatch() >= matches)
       throw malformed{};
-    out[each.getMatch()] = {read(each.getSet()), read(each.getSourceSet()), read(each.getDestinationSet())};
+    auto& names = out[each.getMatch()] = {read_names(each)};
+    for (const auto left_out : each.getExcept())
+      names.except.push_back({read(left_out.getMatch()), read_names(left_out)});
   }
   return out;
 }
@@ -321,6 +336,7 @@ void write(schema::Service::Builder out, const service& value) {
   out.setDecide(static_cast<std::uint8_t>(value.decide));
   write(out.initSets(static_cast<unsigned>(value.sets.size())), value.sets);
   out.setInbound(static_cast<std::uint8_t>(value.inbound));
+  out.setAction(static_cast<std::uint8_t>(value.action));
   auto branches = out.initBranches(static_cast<unsigned>(value.branches.size()));
   for (unsigned i = 0; i < value.branches.size(); ++i) {
     const auto& branch = value.branches[i];
@@ -359,6 +375,7 @@ service read(schema::Service::Reader in) {
       in.getOnStoreLoss() > static_cast<std::uint8_t>(fallback::pass) ||
       in.getDecide() > static_cast<std::uint8_t>(decider::central) ||
       in.getInbound() > static_cast<std::uint8_t>(inbound::chain) ||
+      in.getAction() > static_cast<std::uint8_t>(service_action::reject) ||
       in.getAffinity() > static_cast<std::uint8_t>(affinity::provisional))
     throw malformed{};
   out.policy = read(in.getPolicyParameters());
@@ -368,6 +385,7 @@ service read(schema::Service::Reader in) {
   out.decide = static_cast<decider>(in.getDecide());
   out.sets = read(in.getSets(), out.matches.size());
   out.inbound = static_cast<inbound>(in.getInbound());
+  out.action = static_cast<service_action>(in.getAction());
   out.branches = read(in.getBranches(), out.chain.size());
   return out;
 }

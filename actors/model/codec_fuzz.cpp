@@ -3,6 +3,7 @@
 
 #include "actors/model/codec.hpp"
 #include "actors/model/codec_samples_test.hpp"
+#include "actors/model/flow_ending.hpp"
 
 #include <cstdlib>
 #include <cstring>
@@ -28,6 +29,8 @@ void check(std::string_view in) {
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view in{reinterpret_cast<const char*>(data), size};
+  if (const auto order = flow_ending::of(std::string{in}); order && flow_ending::of(order->row()) != order)
+    std::abort();
   check<vnf_class>(in);
   check<vnf_instance>(in);
   check<service>(in);

@@ -233,14 +233,27 @@ struct vnf_instance {
   bool operator==(const vnf_instance&) const = default;
 };
 
-/// The sets that narrow a match; an empty name is none.
-struct match_sets {
+/// An empty name is none.
+struct named_sets {
   /// The packet fits a member of `set`. Its source and its destination are among the addresses of the other two.
   std::string set{}, source_set{}, destination_set{};
 
+  bool operator==(const named_sets&) const = default;
+};
+/// Flows that a match leaves out, by addresses, protocol, ports and sets.
+struct match_exception {
+  dataplane::rule_match match{};
+  named_sets sets{};
+
+  bool operator==(const match_exception&) const = default;
+};
+/// What narrows a match beyond its own fields.
+struct match_sets : named_sets {
+  std::vector<match_exception> except{};
+
   bool operator==(const match_sets&) const = default;
 };
-/// By the place of the match in its list. Matches that name no set are left out.
+/// By the place of the match in its list. Matches that nothing narrows are left out.
 using sets_by_match = std::map<std::uint32_t, match_sets>;
 
 /// What becomes of a packet that looks like a reply, and belongs to no known flow.
@@ -249,6 +262,17 @@ enum class inbound : std::uint8_t {
   drop,
   /// It begins a flow that crosses the subscriber's instances from `out` to `in`.
   chain
+};
+
+/// What a service does with its flows. Numbers are those of the schema.
+enum class service_action : std::uint8_t {
+  chain,
+  /// They take a path without functions.
+  pass,
+  /// The first edge drops their packets, and so they have neither a path nor a row.
+  drop,
+  /// The same, and it answers with a TCP reset or an ICMP error.
+  reject
 };
 
 /// Classes in a row of a chain that only some of its flows cross.
@@ -282,7 +306,10 @@ struct service {
   decider decide = decider::local;
   sets_by_match sets{};
   model::inbound inbound = model::inbound::drop;
+  /// With any other, `chain` is empty.
+  service_action action = service_action::chain;
 
+  [[nodiscard]] bool blocks() const noexcept { return action >= service_action::drop; }
   bool operator==(const service&) const = default;
 };
 

@@ -82,11 +82,10 @@ struct session {
   bool is_of_translation = false;
 
   /// Whether a row of table `flows` under its key still stands for the same connection. One of UDP lasts as long as its
-  /// entry, also when an ICMP error ends its flow and the next one has another path; unless a zone ties it to the path.
+  /// entry, also when an ICMP error ends its flow. A flow may have got another path, unless a zone ties it to this one.
   [[nodiscard]] bool is_of(const flow_record& row, std::uint64_t version) const noexcept {
-    if (flow.protocol == ip_protocol::udp)
-      return row.path == path || (entry.original.zone == 0 && entry.reply.zone == 0);
-    return row.path == path && (version == flow_version || row.is_resumed);
+    return (row.path == path || (entry.original.zone == 0 && entry.reply.zone == 0)) &&
+           (flow.protocol == ip_protocol::udp || version == flow_version || row.is_resumed);
   }
   bool operator==(const session&) const = default;
 };

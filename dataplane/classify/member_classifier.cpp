@@ -24,15 +24,38 @@ private:
   std::size_t size_ = 0;
 };
 
-} // namespace
+bool have_tables(std::span<const set_question> sets) noexcept {
+  return std::ranges::all_of(sets, [](const auto& each) { return each.table != nullptr; });
+}
 
-void ask_sets(std::span<const set_question> questions, std::span<const packet_fields> packets,
+void ask_each(std::span<const set_question> sets, std::span<const packet_fields> packets,
               std::span<membership> answers) noexcept {
-  const bool are_read = std::ranges::all_of(questions, [](const auto& each) { return each.table != nullptr; });
-  std::ranges::fill(answers, are_read ? membership::yes : membership::unread);
-  for (const auto& [table, subject] : questions)
+  std::ranges::fill(answers, have_tables(sets) ? membership::yes : membership::unread);
+  for (const auto& [table, subject] : sets)
     if (table)
       table->narrow(subject, packets, answers);
+}
+
+} // namespace
+
+bool set_questions::are_read() const noexcept {
+  return have_tables(sets) && std::ranges::all_of(except, have_tables, &exception::sets);
+}
+
+void ask_sets(const set_questions& questions, std::span<const packet_fields> packets,
+              std::span<membership> answers) noexcept {
+  ask_each(questions.sets, packets, answers);
+  for (const auto& [match, sets] : questions.except)
+    for (std::size_t i = 0; i < packets.size(); ++i) {
+      if (answers[i] == membership::no || !matches(match, packets[i]))
+        continue;
+      auto is_left_out = membership::no;
+      ask_each(sets, packets.subspan(i, 1), {&is_left_out, 1});
+      if (is_left_out == membership::yes)
+        answers[i] = membership::no;
+      else if (is_left_out == membership::unread)
+        answers[i] = std::min(answers[i], membership::unread);
+    }
 }
 
 void member_classifier::lookup(std::span<const packet_fields> keys, std::span<rule_id> out) const noexcept {

@@ -18,13 +18,25 @@ struct set_question {
   set_subject subject = set_subject::packet;
 };
 
+/// A packet has to fit all of `sets`, and none of `except`.
+struct set_questions {
+  struct exception {
+    rule_match match;
+    std::vector<set_question> sets;
+  };
+  std::vector<set_question> sets{};
+  std::vector<exception> except{};
+
+  [[nodiscard]] bool are_read() const noexcept;
+};
+
 /// What all the sets together say of each packet. REQUIRES: as member_table::narrow().
-void ask_sets(std::span<const set_question> questions, std::span<const packet_fields> packets,
+void ask_sets(const set_questions& questions, std::span<const packet_fields> packets,
               std::span<membership> answers) noexcept;
 
 struct member_rule {
   rule_match match;
-  std::vector<set_question> questions;
+  set_questions questions;
   /// The rule is for replies: the sets are asked about the opposite direction.
   bool is_mirror = false;
   /// By the sets' answer. Nothing: the rule does not match.

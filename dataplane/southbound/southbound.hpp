@@ -43,6 +43,7 @@
 namespace glocal::dataplane {
 
 class capture_session;
+class flow_selection;
 struct counters;
 
 /// What `rule::action` says (dataplane/classify/rule.hpp); other values count as `decide`.
@@ -60,8 +61,23 @@ enum class rule_action : std::uint32_t {
   possible_reply,
   /// A service's set is not read yet, so the packet may be the service's: drop as no_rules_yet, unless it belongs to a
   /// TCP connection that passes already.
-  unread
+  unread,
+  /// As `drop`, and answer with a TCP reset or an ICMP error.
+  reject
 };
+
+[[nodiscard]] constexpr bool is_blocking(std::uint32_t action) noexcept {
+  return action == static_cast<std::uint32_t>(rule_action::drop) ||
+         action == static_cast<std::uint32_t>(rule_action::reject);
+}
+/// Of a rule that takes a flow for its service, as a mirror does not.
+[[nodiscard]] constexpr bool is_services_own(std::uint32_t action) noexcept {
+  return action == static_cast<std::uint32_t>(rule_action::decide) || is_blocking(action);
+}
+/// Of two cookies of rules or flows. A service keeps the upper half of its cookie when it changes.
+[[nodiscard]] constexpr bool is_same_service(std::uint64_t one, std::uint64_t other) noexcept {
+  return (one ^ other) >> 32 == 0;
+}
 
 /// Names what a switch holds for one packet-in. 0 is no hold; values are not used again.
 using hold_id = std::uint64_t;
@@ -93,7 +109,8 @@ struct remove_port {
 
 class member_table;
 
-/// The rules of all services of this edge, mirrored *reply* rules included. Flows of no service are classified again.
+/// The rules of all services of this edge, mirrored *reply* rules included. Flows are classified again: one
+/// that a rule blocks is ended, and an owned one that another service takes is told as flow_rematched.
 struct set_classifier {
   struct tenant_rules {
     std::uint32_t tenant = 0;
@@ -202,6 +219,14 @@ struct remove_flow {
   std::uint32_t tenant = 0;
   /// Either direction.
   five_tuple tuple{};
+  /// Its connection is to end too, as by end_flows.
+  bool ends_connection = false;
+};
+
+/// Ends these flows, by and by, and TCP connections by resets (pipeline/flow_ender.hpp). Owned ones are reported as
+/// `commanded`. It takes the place of a former one, so it has that one's flows too unless they have ended.
+struct end_flows {
+  std::shared_ptr<const flow_selection> which;
 };
 
 /// The answer to a flow that has roamed away, when its row is this edge's no more: it goes on as one that only passes,
@@ -283,10 +308,10 @@ struct send_check {
   std::uint32_t sequence = 0;
 };
 
-using command =
-    std::variant<std::monostate, add_port, remove_port, set_classifier, set_mappings, set_known_rlocs, set_path,
-                 remove_path, install_flow, refuse, remove_flow, start_trace, stop_trace, probe, send_check,
-                 set_detours, list_flows, list_paths, disown_flow, barrier, set_secrets, set_capture, list_usage>;
+using command = std::variant<std::monostate, add_port, remove_port, set_classifier, set_mappings, set_known_rlocs,
+                             set_path, remove_path, install_flow, refuse, remove_flow, start_trace, stop_trace, probe,
+                             send_check, set_detours, list_flows, list_paths, disown_flow, barrier, set_secrets,
+                             set_capture, list_usage, end_flows>;
 static_assert(sizeof(command) <= 128, "one goes from processor to processor for each new flow");
 
 // --- Events, switch → agent. Plain records.
@@ -327,6 +352,8 @@ struct packet_in {
   packet_in_reason reason = packet_in_reason::rule;
   /// Service index of a path_miss.
   std::uint8_t si = 0;
+  /// It is TCP without a SYN, so its connection has begun before.
+  bool is_midstream = false;
   /// no_port when it came over the overlay.
   port_id in_port = no_port;
   std::uint32_t tenant = 0;
@@ -385,6 +412,14 @@ struct flow_listed {
   roamed host = roamed::no;
 };
 
+/// The rules give an owned flow to another service than its cookie says. It is told once, and stays on its path.
+struct flow_rematched {
+  std::uint32_t tenant = 0;
+  five_tuple forward{};
+  std::uint32_t path = 0;
+  std::uint64_t rule_cookie = 0;
+};
+
 /// A host that may roam sends from a port where it is not known to be. Its packets are dropped until the EID table says
 /// that it is there; each asks again, as often as a port may ask.
 struct host_appeared {
@@ -440,7 +475,7 @@ struct usage_listed {
 };
 
 using event = std::variant<packet_in, flow_removed, flow_listed, host_appeared, barrier_passed, flow_translated,
-                           flow_usage, usage_listed>;
+                           flow_usage, usage_listed, flow_rematched>;
 static_assert(std::is_trivially_copyable_v<event>);
 
 // --- The border

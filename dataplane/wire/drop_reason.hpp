@@ -68,7 +68,8 @@ enum class drop_reason : std::uint8_t {
   // Decision
   no_route,           ///< matches no service and no mapping
   no_rules_yet,       ///< begins a flow at an edge that has just started, and does not know the services yet
-  policy_drop,        ///< a rule says drop
+  policy_drop,        ///< a rule says drop or reject
+  flow_ended,         ///< of a flow that a command, a new holder of its address or another service has ended
   unmatched,          ///< of no service, from or to an attachment with `unmatched: drop`
   store_unavailable,  ///< undecided because the store did not answer, and the service says drop
   decision_refused,   ///< undecided for another reason, as no healthy instance

@@ -20,6 +20,7 @@ std::uint16_t type_and_code(icmp_error what, bool is_v4) noexcept {
   case icmp_error::time_exceeded: return is_v4 ? v4_time_exceeded : v6_time_exceeded;
   case icmp_error::no_route: return is_v4 ? 0x0300 : 0x0100;
   case icmp_error::no_host: return is_v4 ? 0x0301 : 0x0103;
+  case icmp_error::prohibited: return is_v4 ? 0x030d : 0x0101;
   case icmp_error::no_port: break;
   }
   return is_v4 ? 0x0303 : 0x0104;

@@ -11,7 +11,7 @@
 
 namespace glocal::dataplane {
 
-enum class icmp_error : std::uint8_t { packet_too_big, time_exceeded, no_route, no_host, no_port };
+enum class icmp_error : std::uint8_t { packet_too_big, time_exceeded, no_route, no_host, no_port, prohibited };
 
 /// Which of the first two an error of somebody else is, if any. REQUIRES: parsed.is_icmp_error.
 [[nodiscard]] std::optional<icmp_error> icmp_error_of(const parsed_packet& parsed) noexcept;

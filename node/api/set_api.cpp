@@ -4,11 +4,13 @@
 #include "base/memory.hpp"
 #include "base/random.hpp"
 #include "node/api/catalogue_store.hpp"
+#include "node/api/subscriber_api.hpp"
 #include "node/config/config_names.hpp"
 #include "node/http/request_body.hpp"
 #include "node/radius/radius_server.hpp"
 #include "node/radius/radius_sessions.hpp"
 #include "node/sets/set_upkeep.hpp"
+#include "node/subscribers/flow_endings.hpp"
 
 #include <charconv>
 
@@ -63,6 +65,8 @@ api_refusal refusal_of(const set_error& failure) {
 struct set_users {
   std::vector<std::string> services;
   bool needs_all = false;
+  /// One of them takes its members for subscribers.
+  bool has_subscribers = false;
 };
 
 std::map<std::string, set_users> users_of_sets(const store_caller& caller) {
@@ -71,8 +75,23 @@ std::map<std::string, set_users> users_of_sets(const store_caller& caller) {
     for (const auto& [name, use] : actors::uses_of_sets({{0, service}})) {
       out[name].services.push_back(service.name);
       out[name].needs_all |= use.needs_all;
+      out[name].has_subscribers |= !use.tenants.empty();
     }
   return out;
+}
+
+/// For a holder_ledger, which asks for each batch of requests.
+auto destination_lists(const store_caller& caller) {
+  return [caller, known = std::set<std::string>{}, until = std::chrono::steady_clock::time_point{}]() mutable {
+    if (const auto now = std::chrono::steady_clock::now(); now >= until) {
+      known.clear();
+      for (const auto& [name, its] : users_of_sets(caller))
+        if (!its.has_subscribers)
+          known.insert(name);
+      until = now + std::chrono::milliseconds{250};
+    }
+    return known;
+  };
 }
 
 /// The GETs.
@@ -153,6 +172,8 @@ public:
     return set_answer({{"members", std::move(found)}});
   }
 
+  api_answer holders(const api_call& call) const { return answer_with_holders(rows_, call); }
+
 private:
   /// At least the first `count`.
   [[nodiscard]] std::shared_ptr<const members::member_list> first_members(const set_head& head,
@@ -191,16 +212,23 @@ class set_commands {
 public:
   set_commands(const store_caller& caller, const cluster_config& config)
       : caller_{caller}, editor_{set_rows_of(caller), config,
-                                 [caller](const std::string& name) { return users_of_sets(caller)[name].needs_all; }} {}
+                                 [caller](const std::string& name) { return users_of_sets(caller)[name].needs_all; }} {
+    upkeep_.add_chore(model::flow_ending::lifetime, [this] { erase_old_endings(editor_.rows()); });
+  }
 
   expected<void, std::string> start_radius(const radius_config& config) {
-    auto started = radius::server::start(config, [this, &config](std::span<const radius::request> requests) {
-      for (const auto& name : radius::record_sessions(editor_, config, requests))
-        upkeep_.note_change(name);
-    });
+    using namespace std::chrono_literals;
+    auto& sessions = sessions_.emplace(holders_, config, unix_now());
+    auto started = radius::server::start(
+        config, [&sessions](std::span<const radius::request> requests) { sessions.record(requests, unix_now()); });
     if (!started)
       return unexpected{started.error()};
     radius_ = std::move(*started);
+    upkeep_.add_chore(config.interim_interval != 0s && config.interim_interval < 30s ? 1s : 30s,
+                      [&sessions] { sessions.expire(unix_now()); });
+    upkeep_.add_chore(24h, [this, kept = std::chrono::milliseconds{std::chrono::days{config.history_days}}] {
+      forget_history(editor_.rows(), unix_now() - kept.count());
+    });
     return {};
   }
 
@@ -233,14 +261,15 @@ public:
   api_answer load(const api_call& call) {
     const auto body = read_body(call.body);
     const auto name = checked_set_name(text_in(body, "name"));
-    const auto all = members_of(body);
-    if (all.size() == 0 && !flag_in(body, "allow_empty"))
+    auto all = members_of(body);
+    const auto count = all.size();
+    if (count == 0 && !flag_in(body, "allow_empty"))
       throw api_refusal{
           422, "there are no members, so this would empty the set; to mean that, pass --allow-empty (allow_empty)",
           "empty"};
-    auto out =
-        set_answer({{"name", name}, {"members", all.size()}, {"position", position_json(editor_.load(name, all))}});
-    out.subject = fmt::format("set {}, {} members", name, all.size());
+    auto out = set_answer(
+        {{"name", name}, {"members", count}, {"position", position_json(holders_.load(name, std::move(all)))}});
+    out.subject = fmt::format("set {}, {} members", name, count);
     return out;
   }
 
@@ -274,6 +303,8 @@ public:
     return out;
   }
 
+  api_answer end_flows(const api_call& call) { return order_ending_of_flows(editor_.rows(), call); }
+
 private:
   /// Those of the request's upload, which is used up, and its own.
   members::member_list members_of(const set_json& body) {
@@ -306,6 +337,9 @@ private:
   const store_caller caller_;
   set_editor editor_;
   set_uploads uploads_;
+  holder_ledger holders_{editor_,
+                         {destination_lists(caller_), [this](const std::string& name) { upkeep_.note_change(name); }}};
+  std::optional<radius::session_book> sessions_;
   set_upkeep upkeep_{editor_, uploads_};
   std::unique_ptr<radius::server> radius_;
 };
@@ -347,6 +381,7 @@ expected<void, std::string> add_set_api(api_handlers& to, const store_caller& ca
   to.get_call["sets"] = set_route(queries, &set_queries::list);
   to.get_call["sets/members"] = set_route(queries, &set_queries::members);
   to.get_call["sets/find"] = set_route(queries, &set_queries::find);
+  to.get_call["subscribers/holders"] = set_route(queries, &set_queries::holders);
   const auto commands =
       self.has(role::store) || self.has(role::mano) ? std::make_shared<set_commands>(caller, config) : nullptr;
   for (const auto& [name, method] : {std::pair{"sets/upload", &set_commands::upload},
@@ -354,10 +389,11 @@ expected<void, std::string> add_set_api(api_handlers& to, const store_caller& ca
                                      {"sets/add", &set_commands::add},
                                      {"sets/remove", &set_commands::remove},
                                      {"sets/change", &set_commands::change},
-                                     {"sets/delete", &set_commands::erase}})
+                                     {"sets/delete", &set_commands::erase},
+                                     {"flows/end", &set_commands::end_flows}})
     to.post_call[name] = commands ? set_route(commands, method) : [rights](const api_call&) -> api_answer {
       rights.require_writes({store::put_op{store::table::sets, set_keys::head(""), {}}});
-      throw api_refusal{403, "only store and MANO nodes change sets", "wrong_role"};
+      throw api_refusal{403, "only store and MANO nodes change sets and end flows", "wrong_role"};
     };
   if (!self.radius || !commands)
     return {};

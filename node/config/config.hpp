@@ -157,6 +157,12 @@ struct radius_config {
   std::string default_set{};
   /// Types of the attributes whose text names the set and the subscriber: Filter-Id and User-Name.
   std::uint8_t set_attribute = 11, label_attribute = 1;
+  /// Whose addresses the gateways give out.
+  model::tenant_id tenant = 0;
+  /// Of the gateways' Interim-Updates; 0: each session's own says.
+  std::chrono::milliseconds interim_interval{0};
+  /// For how long it is kept who held an address.
+  std::uint32_t history_days = 365;
 };
 
 /// The OpenFlow switch that has an edge's underlay ports, attachments and arms.

@@ -505,6 +505,12 @@ struct written_match : dataplane::rule_match {
   std::string set{}, source_set{}, destination_set{};
   std::vector<std::uint8_t> protocols{};
   std::vector<ip_prefix> source_prefixes{}, destination_prefixes{};
+  std::vector<model::match_exception> except{};
+
+  [[nodiscard]] static written_match of(const dataplane::rule_match& rule, const model::named_sets& named) {
+    return {rule, {}, {}, named.set, named.source_set, named.destination_set};
+  }
+  [[nodiscard]] model::named_sets sets() const { return {set, source_set, destination_set}; }
 
   /// Whether it names protocols, and only some of these.
   [[nodiscard]] bool has_only(std::initializer_list<std::uint8_t> allowed) const {
@@ -585,36 +591,6 @@ syntax<written_match> port_list(std::vector<dataplane::l4_port_range> written_ma
           }};
 }
 
-const syntax<written_match>& match_keys() {
-  using self = written_match;
-  static const auto all =
-      mapping<self>(
-          "match", "a match",
-          {
-              {"protocol", alternatives(protocol(), &self::protocols, &self::protocol), "The IP protocol."},
-              {"source", alternatives(prefix(), &self::source_prefixes, &self::source), "The initiator's address."},
-              {"destination", alternatives(prefix(), &self::destination_prefixes, &self::destination),
-               "The responder's address."},
-              {"set", &self::set, name(), "The packet fits a member of this [set](subscribers.md)."},
-              {"source_set", &self::source_set, name(), "The initiator's address is in this set."},
-              {"destination_set", &self::destination_set, name(), "The responder's address is in this set."},
-              {"source_ports", port_list(&self::sources, &self::source_ports), "With tcp, udp or sctp."},
-              {"destination_ports", port_list(&self::destinations, &self::destination_ports), "With tcp, udp or sctp."},
-              {"vlan", &self::vlan, optional_of(number<std::uint16_t>(0, 4094)),
-               "The VLAN of the initiator's attachment; 0 is untagged."},
-              {"dscp", &self::dscp, optional_of(number_or_name("DSCP", dscp_names, 63)), "The DiffServ code point."},
-              {"icmp_type", &self::icmp_type, optional_of(number<std::uint8_t>(0, 255)), "With icmp or icmp6."},
-          })
-          .checked([](const yaml_field& in, self& out) {
-            if (!is_paired(out.source_prefixes, out.destination_prefixes))
-              in.error("source and destination are of different IP versions",
-                       "write two matches, one for each version");
-            if (const auto type = in.find("icmp_type"); type && !out.has_only({ip_protocol::icmp, ip_protocol::icmp6}))
-              type->error("icmp_type needs protocol icmp or icmp6", "add 'protocol: icmp'");
-          });
-  return all;
-}
-
 using rule_list = std::vector<dataplane::rule_match>;
 
 /// Each of `rules` with each of `values`, as far as `put` takes them. Stops at one rule more than a service may have.
@@ -649,18 +625,104 @@ void multiply_out(const written_match& match, rule_list& out) {
   out.insert(out.end(), rules.begin(), rules.end());
 }
 
+/// Those that a match and its exceptions have alike.
+std::vector<key<written_match>> flow_keys() {
+  using self = written_match;
+  return {
+      {"protocol", alternatives(protocol(), &self::protocols, &self::protocol), "The IP protocol."},
+      {"source", alternatives(prefix(), &self::source_prefixes, &self::source), "The initiator's address."},
+      {"destination", alternatives(prefix(), &self::destination_prefixes, &self::destination),
+       "The responder's address."},
+      {"set", &self::set, name(), "The packet fits a member of this [set](subscribers.md)."},
+      {"source_set", &self::source_set, name(), "The initiator's address is in this set."},
+      {"destination_set", &self::destination_set, name(), "The responder's address is in this set."},
+      {"source_ports", port_list(&self::sources, &self::source_ports), "With tcp, udp or sctp."},
+      {"destination_ports", port_list(&self::destinations, &self::destination_ports), "With tcp, udp or sctp."},
+  };
+}
+
+void check_ip_versions(const yaml_field& in, const written_match& match) {
+  if (!is_paired(match.source_prefixes, match.destination_prefixes))
+    in.error("source and destination are of different IP versions", "write two matches, one for each version");
+}
+
+/// The first packet of a flow that fits the match is compared with each.
+constexpr std::size_t max_exceptions_per_match = 64;
+
+syntax<std::vector<model::match_exception>> exceptions() {
+  using list = std::vector<model::match_exception>;
+  const auto one = mapping<written_match>("exception", "an exception", flow_keys())
+                       .checked([](const yaml_field& in, written_match& out) { check_ip_versions(in, out); });
+  return {list_of(one.description),
+          [one](const yaml_field& in, list& out) {
+            if (!in.expect_list("write it as '- {source_set: staff}' lines"))
+              return;
+            for (std::size_t i = 0; i < in.value.children.size() && out.size() <= max_exceptions_per_match; ++i) {
+              const auto element = in.child(i);
+              written_match read;
+              one.read(element, read);
+              if (element.is_map() && element.value.children.empty())
+                element.error("an empty exception leaves out all flows", "name addresses, ports or a set");
+              rule_list rules;
+              multiply_out(read, rules);
+              for (const auto& rule : rules)
+                out.push_back({rule, read.sets()});
+            }
+            if (out.size() > max_exceptions_per_match) {
+              in.error("the exceptions expand to more than " + std::to_string(max_exceptions_per_match) + " rules",
+                       "use ranges or a set");
+              out.clear();
+            }
+          },
+          [one](const list& from) -> json {
+            auto out = json::array();
+            for (const auto& each : from)
+              out.push_back(one.write(written_match::of(each.match, each.sets)));
+            return out;
+          }};
+}
+
+const syntax<written_match>& match_keys() {
+  using self = written_match;
+  static const auto all = [] {
+    auto keys = flow_keys();
+    keys.append_range(std::vector<key<self>>{
+        {"vlan", &self::vlan, optional_of(number<std::uint16_t>(0, 4094)),
+         "The VLAN of the initiator's attachment; 0 is untagged."},
+        {"dscp", &self::dscp, optional_of(number_or_name("DSCP", dscp_names, 63)), "The DiffServ code point."},
+        {"icmp_type", &self::icmp_type, optional_of(number<std::uint8_t>(0, 255)), "With icmp or icmp6."},
+        {"except", &self::except, exceptions(),
+         "The match [leaves out](subscribers.md#exemptions-and-blocks) the flows that fit one of these."}});
+    return mapping<self>("match", "a match", std::move(keys)).checked([](const yaml_field& in, self& out) {
+      check_ip_versions(in, out);
+      if (const auto type = in.find("icmp_type"); type && !out.has_only({ip_protocol::icmp, ip_protocol::icmp6}))
+        type->error("icmp_type needs protocol icmp or icmp6", "add 'protocol: icmp'");
+    });
+  }();
+  return all;
+}
+
 /// @return the line of the file that each rule comes from.
 std::vector<std::uint32_t> read_matches(const yaml_field& in, rule_list& out, model::sets_by_match& sets) {
   std::vector<std::uint32_t> lines;
   if (!in.expect_list("write it as '- {protocol: tcp, ...}' lines"))
     return lines;
+  std::size_t exceptions = 0;
   for (std::size_t i = 0; i < in.value.children.size(); ++i) {
     const auto element = in.child(i);
     written_match match;
     match_keys().read(element, match);
     if (element.is_map())
       multiply_out(match, out);
-    const model::match_sets named{match.set, match.source_set, match.destination_set};
+    exceptions += (out.size() - lines.size()) * match.except.size();
+    if (exceptions > max_matches_per_service) {
+      element.error("with their exceptions, the lists expand to more than " + std::to_string(max_matches_per_service) +
+                        " rules",
+                    "use ranges or a set, or split the service");
+      lines.resize(out.size(), element.value.line);
+      break;
+    }
+    const model::match_sets named{match.sets(), match.except};
     for (auto at = lines.size(); at < std::min(out.size(), max_matches_per_service) && named != model::match_sets{};
          ++at)
       sets[static_cast<std::uint32_t>(at)] = named;
@@ -672,7 +734,7 @@ std::vector<std::uint32_t> read_matches(const yaml_field& in, rule_list& out, mo
       break;
     }
   }
-  if (!out.empty() && !in.reader.count_rules(in.value, out.size())) {
+  if (!out.empty() && !in.reader.count_rules(in.value, out.size() + exceptions)) {
     sets.clear();
     out = rule_list{out.front()}; // none would be a second error
     return {lines.front()};
@@ -689,7 +751,9 @@ json write_matches(const rule_list& rules, const model::sets_by_match& sets) {
   auto out = json::array();
   for (std::uint32_t i = 0; i < rules.size(); ++i) {
     const auto named = sets.contains(i) ? sets.at(i) : model::match_sets{};
-    out.push_back(match_keys().write({rules[i], {}, {}, named.set, named.source_set, named.destination_set}));
+    auto match = written_match::of(rules[i], named);
+    match.except = named.except;
+    out.push_back(match_keys().write(match));
   }
   return out;
 }
@@ -798,7 +862,13 @@ const syntax<written_service>& service_keys() {
           {"match", matches_with_lines(), "A packet must fit one; a key that a match lacks fits all.", required},
           {"chain", chain().with_schema(items_between(1, max_chain_classes)),
            "Up to " + std::to_string(max_chain_classes) + " VNF classes, in the order of the initiator's packets.",
-           required},
+           if_absent("needed, unless it has an `action`")},
+          {"action", &self::action,
+           choice<model::service_action>({{"chain", model::service_action::chain},
+                                          {"pass", model::service_action::pass},
+                                          {"drop", model::service_action::drop},
+                                          {"reject", model::service_action::reject}}),
+           "In place of a chain, its flows [pass or are blocked](subscribers.md#exemptions-and-blocks)."},
           {"policy", &self::policy, policy_syntax(), "How a new flow's instances are chosen.", always_written},
           {"decide", &self::decide,
            choice<model::decider>({{"local", model::decider::local}, {"central", model::decider::central}}),

@@ -88,8 +88,14 @@ private:
 
   void check_service(std::size_t i) {
     const auto& service = config_.services[i];
-    if (service.chain.empty())
-      report_.error({"services", i, "chain"}, "an empty chain", "name the VNF classes in the order packets cross them");
+    const bool has_chain = service.action == model::service_action::chain;
+    if (has_chain && service.chain.empty())
+      report_.error({"services", i, "chain"}, "an empty chain",
+                    "name the VNF classes in the order packets cross them, or write 'action: pass'");
+    if (!has_chain && (!service.chain.empty() || service.decide == model::decider::central ||
+                       service.inbound == model::inbound::chain))
+      report_.error({"services", i, "action"}, "a service that passes or blocks its flows has no chain",
+                    "remove 'chain', 'decide' and 'inbound', or 'action'");
     if (service.chain.size() > max_chain_classes)
       report_.error({"services", i, "chain"}, "a chain of " + std::to_string(service.chain.size()) + " classes",
                     "at most " + std::to_string(max_chain_classes) + " are possible");

@@ -104,10 +104,33 @@ TEST_CASE("matches and branches name sets, for each rule that their ports multip
   text.replace(text.find("{protocol: tcp}"), 15,
                "{protocol: udp}, {set: kids, protocol: tcp, destination_ports: [80, 443]}");
   const auto web = load_cluster(text, "lab.yaml").value().services.at(0);
-  CHECK(web.sets == model::sets_by_match{{1, {"kids"}}, {2, {"kids"}}});
-  CHECK(web.branches.at(0).sets == model::sets_by_match{{0, {"", "", "blocked"}}});
+  CHECK(web.sets == model::sets_by_match{{1, {{"kids"}}}, {2, {{"kids"}}}});
+  CHECK(web.branches.at(0).sets == model::sets_by_match{{0, {{"", "", "blocked"}}}});
   CHECK(web.inbound == model::inbound::chain);
   CHECK(model::decode<model::service>(model::encode(web)) == web);
+}
+
+TEST_CASE("a match has exceptions, and a service has a chain or an action") {
+  const auto with_service = [](const std::string& keys) {
+    return load_cluster(with_chain("[firewall]") + "  - {name: other, " + keys + "}\n", "lab.yaml");
+  };
+  const auto other = with_service("match: [{except: [{source_set: staff}, {protocol: [tcp, udp], destination_ports: "
+                                  "53}]}], action: reject")
+                         .value()
+                         .services.at(1);
+  CHECK(other.action == model::service_action::reject);
+  CHECK(other.sets.at(0).except.size() == 3);
+  CHECK(other.sets.at(0).except.at(0).sets.source_set == "staff");
+  CHECK(model::decode<model::service>(model::encode(other)) == other);
+
+  const auto [keys, said] = GENERATE(table<std::string, std::string>({
+      {"match: [{}]", "an empty chain"},
+      {"match: [{}], action: drop, chain: [firewall]", "has no chain"},
+      {"match: [{except: [{}]}], action: pass", "leaves out all flows"},
+      {"match: [{except: [{dscp: 46}]}], action: pass", "dscp"},
+      {"match: [{except: [{destination_ports: 53}]}], action: pass", "needs a protocol"},
+  }));
+  CHECK_THAT(to_string(with_service(keys).error().front()), Catch::Contains(said));
 }
 
 TEST_CASE("two services do not cross a class in opposite senses, unless it has no sides") {

@@ -591,6 +591,12 @@ syntax<radius_config> radius_keys() {
                  {"label_attribute", &self::label_attribute, attribute, "The attribute that becomes the label."},
                  {"default_set", &self::default_set, name(), "For sessions that name none of `sets`.",
                   if_absent("they are in no set")},
+                 {"tenant", &self::tenant, tenant(), "Whose addresses the gateways give out."},
+                 {"interim_interval", &self::interim_interval, duration(1s, 24h),
+                  "How often the gateways send Interim-Updates. A session ends when three are missing.",
+                  if_absent("as each session shows it")},
+                 {"history_days", &self::history_days, number(1, 36'500),
+                  "For how long it is kept who held an address."},
              },
              exactly_one_of("secret", "secret_file"))
       .checked([](const yaml_field& in, self&) { check_one_secret(in, "'radius'"); });

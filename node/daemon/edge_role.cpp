@@ -12,6 +12,7 @@
 #include "node/api/router_api.hpp"
 #include "node/api/set_api.hpp"
 #include "node/config/thread_sizing.hpp"
+#include "node/daemon/ending_watcher.hpp"
 #include "node/daemon/lisp_role.hpp"
 #include "node/daemon/router_actor.hpp"
 #include "node/daemon/set_watcher.hpp"
@@ -276,6 +277,9 @@ child_list edge_role::children() {
     all.push_back(named_child(set_watcher::name_at(node_.self.name), [this](caf::local_actor& edge) {
       return edge.spawn<set_watcher>(node_.self.name, lease(), std::weak_ptr{sets_}, node_.client(),
                                      node_.directory->find(actors::store_cache_name));
+    }));
+    all.push_back(named_child(actors::edge_names::ending_watcher(node_.self.name), [this](caf::local_actor& edge) {
+      return edge.spawn<ending_watcher>(node_.self.name, node_.config.flow.key, node_.client(), node_.directory);
     }));
     if (!routers_->all().empty())
       all.push_back(named_child(router_actor::name_at(node_.self.name), [this](caf::local_actor& edge) {

@@ -11,6 +11,10 @@ using namespace glocal::node::radius;
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view bytes{reinterpret_cast<const char*>(data), size};
   (void)parse_request(bytes, "secret");
+  auto status = std::string{12, 1}.append(18, '\0').append(bytes.substr(0, 4000));
+  sign(status, "secret"); // for its length
+  if (parse_request(status, "secret"))
+    std::abort();
   auto packet = std::string{4, 1}.append(18, '\0').append(bytes.substr(0, 4000));
   sign(packet, "secret");
   if (parse_request(packet, "another"))
@@ -18,7 +22,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const auto asked = parse_request(packet, "secret");
   if (!asked)
     return 0;
-  for (const auto& address : asked->addresses)
+  (void)asked->parent_session();
+  for (const auto& [type, address] : asked->addresses)
     if (address.length > address.address.bits() || ip_prefix::make(address.address, address.length) != address)
       std::abort();
   if (response_to(*asked, "secret").size() > packet.size())

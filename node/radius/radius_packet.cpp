@@ -2,17 +2,19 @@
 
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
+#include <openssl/hmac.h>
 
 #include <algorithm>
+#include <bit>
 #include <cstring>
-#include <optional>
+#include <sstream>
 #include <stdexcept>
 
 namespace glocal::node::radius {
 
 namespace {
 
-constexpr char accounting_request = 4, accounting_response = 5;
+constexpr char accounting_request = 4, accounting_response = 5, status_server = 12;
 constexpr std::size_t authenticator_at = 4, authenticator_bytes = 16, header_bytes = 20;
 
 std::uint32_t number_in(std::string_view bytes) noexcept {
@@ -20,6 +22,54 @@ std::uint32_t number_in(std::string_view bytes) noexcept {
   for (const unsigned char byte : bytes)
     out = out << 8 | byte;
   return out;
+}
+
+/// `10.1.80.0/29 0.0.0.0 1` (RFC 2865 section 5.22, RFC 3162 section 2.5), or with a netmask in the second place, as
+/// Cisco has it. Nothing for a default route, which would make one subscriber of everybody.
+std::optional<ip_prefix> prefix_of_route(std::string_view text) {
+  std::istringstream words{std::string{text.substr(0, text.find('\0'))}};
+  std::string network, next;
+  words >> network >> next;
+  auto read = parse_interface_address(network);
+  if (const auto address = parse_ip(network); address && address->is_v4()) {
+    const auto bits_of = [](const ip_address& of) {
+      return number_in({reinterpret_cast<const char*>(of.octets.data()), 4});
+    };
+    const auto mask = parse_ip(next);
+    const auto first = address->octets[0];
+    auto length = first < 128 ? 8 : first < 192 ? 16 : 24;
+    if (mask && mask->is_v4() && mask->octets[0] == 255)
+      length = std::countl_one(bits_of(*mask));
+    else if (bits_of(*address) << length != 0) // no network of its class
+      length = 32;
+    read = interface_address{*address, static_cast<std::uint8_t>(length)};
+  }
+  if (!read || read->length == 0 || read->address.is_unspecified())
+    return std::nullopt;
+  return ip_prefix::make(read->address, read->length);
+}
+
+/// Of a Status-Server: the HMAC of the packet, in which its own place counts as zeros (RFC 3579 section 3.2).
+bool has_message_authenticator(std::string packet, std::string_view secret) {
+  for (auto at = header_bytes; at < packet.size(); at += static_cast<unsigned char>(packet[at + 1])) {
+    if (packet[at] != attribute::message_authenticator || packet[at + 1] != 2 + authenticator_bytes)
+      continue;
+    const auto said = packet.substr(at + 2, authenticator_bytes);
+    packet.replace(at + 2, authenticator_bytes, authenticator_bytes, '\0');
+    std::array<unsigned char, EVP_MAX_MD_SIZE> right{};
+    return ::HMAC(::EVP_md5(), secret.data(), static_cast<int>(secret.size()),
+                  reinterpret_cast<const unsigned char*>(packet.data()), packet.size(), right.data(),
+                  nullptr) != nullptr &&
+           ::CRYPTO_memcmp(right.data(), said.data(), authenticator_bytes) == 0;
+  }
+  return false;
+}
+
+bool has_request_authenticator(std::string packet, std::string_view secret) {
+  const auto said = packet.substr(authenticator_at, authenticator_bytes);
+  packet.replace(authenticator_at, authenticator_bytes, authenticator_bytes, '\0');
+  sign(packet, secret);
+  return ::CRYPTO_memcmp(&packet[authenticator_at], said.data(), authenticator_bytes) == 0;
 }
 
 /// False when the attribute is one that is read here, and is malformed.
@@ -30,14 +80,14 @@ bool read_attribute(request& into, std::uint8_t type, std::string_view value) {
   case attribute::framed_ip_address:
     // The two highest values ask the gateway to choose (RFC 2865 section 5.8), and 0 is sent before it has.
     if (const auto number = number_in(value); number != 0 && number < 0xffff'fffe)
-      into.addresses.push_back({ip_address::v4(number), 32});
+      into.addresses.emplace_back(type, ip_prefix{ip_address::v4(number), 32});
     return value.size() == 4;
   case attribute::framed_ipv6_address:
     if (value.size() != v6.octets.size())
       return false;
     std::memcpy(v6.octets.data(), value.data(), value.size());
     if (!v6.is_unspecified())
-      into.addresses.push_back({v6, 128});
+      into.addresses.emplace_back(type, ip_prefix{v6, 128});
     return true;
   case attribute::framed_ipv6_prefix:
   case attribute::delegated_ipv6_prefix: {
@@ -49,9 +99,14 @@ bool read_attribute(request& into, std::uint8_t type, std::string_view value) {
       return false;
     std::memcpy(v6.octets.data(), value.data() + 2, value.size() - 2);
     if (const auto prefix = ip_prefix::make(v6, length); !prefix.address.is_unspecified())
-      into.addresses.push_back(prefix);
+      into.addresses.emplace_back(type, prefix);
     return true;
   }
+  case attribute::framed_route:
+  case attribute::framed_ipv6_route: // its form is the gateway's choice, so another one is no error
+    if (const auto routed = prefix_of_route(value))
+      into.addresses.emplace_back(type, *routed);
+    return true;
   default: return true;
   }
 }
@@ -61,6 +116,28 @@ bool read_attribute(request& into, std::uint8_t type, std::string_view value) {
 std::string_view request::text(std::uint8_t type) const noexcept {
   const auto found = std::ranges::find(attributes, type, &decltype(attributes)::value_type::first);
   return found == attributes.end() ? std::string_view{} : found->second;
+}
+
+std::optional<std::uint32_t> request::number(std::uint8_t type) const noexcept {
+  const auto value = text(type);
+  return value.size() == 4 ? std::optional{number_in(value)} : std::nullopt;
+}
+
+std::string_view request::parent_session() const noexcept {
+  constexpr std::uint32_t cisco = 9;
+  constexpr std::string_view name = "parent-session-id=";
+  for (const auto& [type, value] : attributes) {
+    if (type != attribute::vendor_specific || value.size() < 4 ||
+        number_in(std::string_view{value}.substr(0, 4)) != cisco)
+      continue;
+    for (auto rest = std::string_view{value}.substr(4); rest.size() >= 2;) {
+      const auto bytes = std::clamp<std::size_t>(static_cast<unsigned char>(rest[1]), 2, rest.size());
+      if (const auto pair = rest.substr(2, bytes - 2); rest[0] == 1 && pair.starts_with(name))
+        return pair.substr(name.size());
+      rest.remove_prefix(bytes);
+    }
+  }
+  return {};
 }
 
 void sign(std::string& packet, std::string_view secret) {
@@ -75,18 +152,13 @@ void sign(std::string& packet, std::string_view secret) {
 expected<request, refusal> parse_request(std::string_view datagram, std::string_view secret) {
   const auto length = datagram.size() < header_bytes ? 0 : number_in(datagram.substr(2, 2));
   if (length < header_bytes || length > std::min(datagram.size(), max_packet_bytes) ||
-      datagram[0] != accounting_request)
+      (datagram[0] != accounting_request && datagram[0] != status_server))
     return unexpected{refusal::malformed};
   datagram = datagram.substr(0, length); // the rest is padding
-  request out{static_cast<std::uint8_t>(datagram[1]),
-              std::string{datagram.substr(authenticator_at, authenticator_bytes)},
-              {},
-              0,
-              {}};
-  std::string signed_again{datagram};
-  std::fill_n(signed_again.begin() + authenticator_at, authenticator_bytes, '\0');
-  sign(signed_again, secret);
-  if (::CRYPTO_memcmp(&signed_again[authenticator_at], out.authenticator.data(), authenticator_bytes) != 0)
+  request out{
+      static_cast<std::uint8_t>(datagram[1]), std::string{datagram.substr(authenticator_at, authenticator_bytes)}, {}};
+  const bool is_accounting = datagram[0] == accounting_request;
+  if (is_accounting && !has_request_authenticator(std::string{datagram}, secret))
     return unexpected{refusal::wrong_secret};
   for (auto rest = datagram.substr(header_bytes); !rest.empty();) {
     const auto bytes = rest.size() < 2 ? 0 : number_in(rest.substr(1, 1));
@@ -98,8 +170,10 @@ expected<request, refusal> parse_request(std::string_view datagram, std::string_
       return unexpected{refusal::malformed};
     rest.remove_prefix(bytes);
   }
-  if (out.status_type == 0)
+  if (is_accounting != (out.status_type != 0))
     return unexpected{refusal::malformed};
+  if (!is_accounting && !has_message_authenticator(std::string{datagram}, secret))
+    return unexpected{refusal::wrong_secret};
   return out;
 }
 

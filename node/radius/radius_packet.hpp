@@ -1,11 +1,13 @@
 #pragma once
-// Accounting-Request and Accounting-Response of RADIUS (RFC 2866; the IPv6 attributes: RFC 3162, RFC 4818, RFC 6911).
+// Accounting-Request and Accounting-Response of RADIUS (RFC 2866; the IPv6 attributes: RFC 3162, RFC 4818, RFC 6911),
+// and Status-Server (RFC 5997).
 //
 // Threading: pure functions.
 
 #include "base/expected.hpp"
 #include "base/net.hpp"
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -15,13 +17,17 @@ namespace glocal::node::radius {
 inline constexpr std::size_t max_packet_bytes = 4096;
 
 namespace attribute {
-inline constexpr std::uint8_t framed_ip_address = 8, proxy_state = 33, status_type = 40, session_id = 44,
-                              framed_ipv6_prefix = 97, delegated_ipv6_prefix = 123, framed_ipv6_address = 168;
+inline constexpr std::uint8_t nas_ip_address = 4, framed_ip_address = 8, framed_route = 22, vendor_specific = 26,
+                              nas_identifier = 32, proxy_state = 33, status_type = 40, delay_time = 41, session_id = 44,
+                              session_time = 46, multi_session_id = 50, event_timestamp = 55,
+                              message_authenticator = 80, interim_interval = 85, nas_ipv6_address = 95,
+                              framed_ipv6_prefix = 97, framed_ipv6_route = 99, delegated_ipv6_prefix = 123,
+                              framed_ipv6_address = 168;
 }
 
 /// Values of Acct-Status-Type.
 namespace status {
-inline constexpr std::uint32_t start = 1, stop = 2, interim = 3;
+inline constexpr std::uint32_t start = 1, stop = 2, interim = 3, on = 7, off = 8;
 }
 
 struct request {
@@ -29,12 +35,19 @@ struct request {
   std::string authenticator;
   /// By type and value, in their order.
   std::vector<std::pair<std::uint8_t, std::string>> attributes;
+  /// 0: it is a Status-Server.
   std::uint32_t status_type = 0;
-  /// The subscriber's.
-  std::vector<ip_prefix> addresses;
+  /// The subscriber's, each with the type of its attribute.
+  std::vector<std::pair<std::uint8_t, ip_prefix>> addresses{};
+  /// Of the datagram; the server fills it in.
+  ip_address sender{};
 
   /// The value of the first attribute of that type; empty when there is none.
   [[nodiscard]] std::string_view text(std::uint8_t type) const noexcept;
+  /// The same of one that has four bytes.
+  [[nodiscard]] std::optional<std::uint32_t> number(std::uint8_t type) const noexcept;
+  /// Cisco's AV pair `parent-session-id`; empty when there is none.
+  [[nodiscard]] std::string_view parent_session() const noexcept;
 };
 
 enum class refusal : std::uint8_t { malformed, wrong_secret };

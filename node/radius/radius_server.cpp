@@ -49,6 +49,7 @@ void server::serve_waiting() {
         break;
       auto asked = parse_request({datagram.data(), static_cast<std::size_t>(bytes)}, secret_);
       if (asked) {
+        asked->sender = address_in(from.get());
         requests.push_back(std::move(*asked));
         senders.push_back(from);
         continue;
@@ -56,9 +57,9 @@ void server::serve_waiting() {
       const bool is_malformed = asked.error() == refusal::malformed;
       ++counts_[is_malformed ? malformed : wrong_secret];
       const auto sender = to_string(address_in(from.get()));
-      log_.write(sender,
-                 "ignored a RADIUS packet from " + sender +
-                     (is_malformed ? ": it is no valid Accounting-Request" : ": its secret is not this node's"));
+      log_.write(sender, "ignored a RADIUS packet from " + sender +
+                             (is_malformed ? ": it is no valid Accounting-Request or Status-Server"
+                                           : ": its secret is not this node's"));
     }
     record_(requests);
   } catch (const std::exception& failure) {

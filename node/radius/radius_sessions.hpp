@@ -1,21 +1,50 @@
 #pragma once
-// What accounting requests do to sets.
+// The sessions of all gateways, as rows of table `sets` (docs/formats.md). What they say of addresses goes to the
+// holder_ledger.
 //
-// Row `session/ADDRESS` of table `sets` remembers the last session of an address and its sets. So a Stop need not name
-// them, a change of plan takes the address out of the former ones, and a late Stop leaves the address's next session
-// alone. All of it can be repeated, so a request whose response was lost does no harm when it comes again.
+// A session's row is written last, by compare-and-set. So a request whose response was lost is carried out whole when
+// it comes again, and several nodes may take the requests of one session.
+// Each call blocks, and throws set_error. Threading: thread-safe.
 
-#include "node/radius/radius_packet.hpp"
-#include "node/sets/set_editor.hpp"
+#include "node/radius/radius_session.hpp"
+#include "node/subscribers/holder_ledger.hpp"
 
-#include <set>
+#include <atomic>
 #include <span>
 
 namespace glocal::node::radius {
 
-/// Carries the requests out in their order, with one change for each set. Blocks, and throws set_error.
-/// @return the sets that were changed.
-std::set<std::string> record_sessions(set_editor& editor, const radius_config& config,
-                                      std::span<const request> requests);
+class session_book {
+public:
+  /// An ended session keeps its row for so long, by which its late requests are known.
+  static constexpr std::chrono::minutes ended_kept{10};
+
+  /// Both outlive the book. @param now no session expires for the silence before it.
+  session_book(holder_ledger& holders, const radius_config& config, unix_ms now)
+      : holders_{holders}, config_{config}, opened_{now} {}
+
+  /// Carries the requests out in their order.
+  void record(std::span<const request> requests, unix_ms now);
+  /// Ends the sessions that have missed three Interim-Updates, and erases those that have ended. Cost: a scan of all.
+  void expire(unix_ms now);
+
+private:
+  /// Changes a session, and appends the claims of one that it replaces. @return as claim::clock_offset.
+  using edit = std::function<unix_ms(const std::string& key, session&, std::vector<claim>&)>;
+
+  void take(std::span<const report> reports);
+  /// Leaves out those of services.
+  [[nodiscard]] std::map<std::string, std::vector<const report*>> by_session(std::span<const report> reports) const;
+  /// By gateway, when it last said Accounting-On or Accounting-Off.
+  [[nodiscard]] std::map<std::uint64_t, unix_ms> restarts_of(std::span<const report> reports) const;
+  void restart(const report& said);
+  /// @param keys in the order in which their claims are to be taken.
+  void change(std::vector<std::string> keys, const edit& what);
+
+  holder_ledger& holders_;
+  const radius_config& config_;
+  const unix_ms opened_;
+  std::atomic<bool> is_migrated_ = false;
+};
 
 } // namespace glocal::node::radius

@@ -4,6 +4,7 @@
 #include "actors/model/catalogue_keys.hpp"
 #include "actors/model/central_decision.hpp"
 #include "actors/model/delegated_prefix.hpp"
+#include "actors/model/flow_ending.hpp"
 #include "actors/model/keys.hpp"
 #include "actors/model/move_request.hpp"
 #include "actors/model/reload_notice.hpp"
@@ -37,7 +38,8 @@ bool edge_writes(std::string_view node, const store::operation_view& write) {
   case store::table::status:
   case store::table::mappings: return true;
   case store::table::sets:
-    return write.key == model::keys::set_room(node) || write.key.starts_with(model::delegated_prefix::all);
+    return write.key == model::keys::set_room(node) || write.key.starts_with(model::delegated_prefix::all) ||
+           write.key.starts_with(model::flow_ending::all);
   case store::table::links:
     return is_under(write.key, "", node) || is_under(write.key, model::keys::all_shared_links, node);
   case store::table::catalogue:

@@ -61,15 +61,23 @@ set_editor::update(const std::string& name,
   throw set_error{set_error::kind::unavailable, "other changes of the set kept coming first; nothing was changed"};
 }
 
-set_position set_editor::load(const std::string& name, const members::member_list& all) {
+set_position set_editor::load(const std::string& name, const members::member_list& all,
+                              const std::function<std::string(const set_head&)>& carried) {
   require_count(all.size());
   require_place_for(name);
   require_room(rows_, config_, all, [&] { return needs_all_(name); });
   require_classifiable(config_, all);
   auto head = write_base(all);
   head.end.load = random_bits() | 1;
-  (void)update(name, [&](const auto&) { return head; });
-  return head.end;
+  const auto next = [&](const std::optional<set_head>& replaced) {
+    auto out = head;
+    if (const auto log = replaced && carried ? carried(*replaced) : std::string{}; !log.empty()) {
+      out.log.push_back(rows_.write(log));
+      out.end.advance(log);
+    }
+    return out;
+  };
+  return update(name, next).value_or(head).end;
 }
 
 void set_editor::check_additions(const std::string& name, const members::member_list& added,

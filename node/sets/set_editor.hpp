@@ -18,7 +18,9 @@ public:
       : rows_{std::move(rows)}, config_{config}, needs_all_{std::move(needs_all)} {}
 
   /// Replaces all members, or makes the set.
-  set_position load(const std::string& name, const members::member_list& all);
+  /// @param carried gives the changes, as a log, that are to follow in the same step. It is told the head that goes.
+  set_position load(const std::string& name, const members::member_list& all,
+                    const std::function<std::string(const set_head&)>& carried = {});
   /// Removes, then adds or relabels, as one step; makes the set if it is not there. To remove what is no member is no
   /// error. Cost: linear in the changes. If they add more than addresses, the whole set is read and tried.
   set_position change(const std::string& name, const members::member_list& added, const members::member_list& removed);

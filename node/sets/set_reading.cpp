@@ -55,6 +55,14 @@ std::string read_log(const set_rows& rows, const set_head& head, std::uint64_t f
   return out.append(head.tail, from - std::min(from, begin));
 }
 
+std::optional<std::string> changes_since(const set_rows& rows, const set_head& head, set_position from) {
+  if (!head.continues(from))
+    return {};
+  auto log = read_log(rows, head, from.offset);
+  from.advance(log);
+  return from == head.end ? std::optional{std::move(log)} : std::nullopt;
+}
+
 void each_logged_change(std::string_view log, const std::function<void(bool is_added, members::record)>& visit) {
   if (!members::each_change(log, visit))
     throw malformed_rows();

@@ -19,6 +19,8 @@ struct member_choice {
 
 /// The log from an offset to its end. REQUIRES: head.log_start <= from <= head.end.offset.
 [[nodiscard]] std::string read_log(const set_rows& rows, const set_head& head, std::uint64_t from);
+/// The changes from `from` to the head; nothing when the head has not come from there.
+[[nodiscard]] std::optional<std::string> changes_since(const set_rows& rows, const set_head& head, set_position from);
 /// Throws set_error when the log is malformed.
 void each_logged_change(std::string_view log, const std::function<void(bool is_added, members::record)>& visit);
 void apply_log(members::member_list& to, std::string_view log, const member_choice& wanted = {});

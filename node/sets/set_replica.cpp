@@ -8,15 +8,6 @@ namespace glocal::node {
 
 namespace {
 
-/// The changes from `from` to the head; nothing when the head has not come from there.
-std::optional<std::string> changes_since(const set_rows& rows, const set_head& head, set_position from) {
-  if (!head.continues(from))
-    return {};
-  auto log = read_log(rows, head, from.offset);
-  from.advance(log);
-  return from == head.end ? std::optional{std::move(log)} : std::nullopt;
-}
-
 /// REQUIRES: the caller is the thread that changes `former`.
 members::label_history history_up_to(const actors::shared_members& former, const members::member_list& next) {
   auto out = former.former_labels;
@@ -93,8 +84,8 @@ bool set_replica::follow_log(const set_head& head, const set_scope& scope) {
     else
       list.erase(key);
   }
-  if (additions > 0)
-    sets_.note_additions(name_);
+  if (!changes.empty())
+    sets_.note_changed_members(name_);
   note_position(head.end);
   return true;
 }

@@ -3,6 +3,7 @@
 #include "base/random.hpp"
 
 #include <numeric>
+#include <ranges>
 
 namespace glocal::node {
 
@@ -35,17 +36,40 @@ std::vector<store::op_result> set_rows::execute(store::batch operations) const {
   return std::move(*results);
 }
 
+std::vector<store::op_result> set_rows::execute_all(store::batch operations) const {
+  std::vector<store::op_result> out;
+  store::batch some;
+  std::size_t bytes = 0;
+  const auto send = [&] {
+    if (!some.empty())
+      out.append_range(execute(std::exchange(some, {})) | std::views::as_rvalue);
+    bytes = 0;
+  };
+  for (auto& each : operations) {
+    if (some.size() == store::limits::batch_operations || bytes + payload_bytes(each) > store::limits::batch_bytes)
+      send();
+    bytes += payload_bytes(each);
+    some.push_back(std::move(each));
+  }
+  send();
+  return out;
+}
+
 std::vector<store::entry> set_rows::scan(std::string_view prefix) const {
   std::vector<store::entry> out;
+  scan(prefix, [&](auto& page) { std::ranges::move(page, std::back_inserter(out)); });
+  return out;
+}
+
+void set_rows::scan(std::string_view prefix, const std::function<void(std::vector<store::entry>&)>& take) const {
   std::string continuation;
   do {
     auto page = scan_(std::string{prefix}, continuation);
     if (!page)
       throw store_failure(page.error());
-    std::ranges::move(page->entries, std::back_inserter(out));
+    take(page->entries);
     continuation = page->continuation;
   } while (!continuation.empty());
-  return out;
 }
 
 std::optional<stored_head> set_rows::head_of(const std::string& name) const {

@@ -33,7 +33,11 @@ public:
   set_rows(caller call, scanner scan) : call_{std::move(call)}, scan_{std::move(scan)} {}
 
   [[nodiscard]] std::vector<store::op_result> execute(store::batch operations) const;
+  /// Any number of them, in calls that the store takes.
+  [[nodiscard]] std::vector<store::op_result> execute_all(store::batch operations) const;
   [[nodiscard]] std::vector<store::entry> scan(std::string_view prefix) const;
+  /// The same, one page at a time.
+  void scan(std::string_view prefix, const std::function<void(std::vector<store::entry>&)>& take) const;
 
   [[nodiscard]] std::optional<stored_head> head_of(const std::string& name) const;
   [[nodiscard]] std::map<std::string, set_head> heads() const;

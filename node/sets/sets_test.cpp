@@ -222,12 +222,32 @@ TEST_CASE("members are matches, and only those that are addresses count as sourc
   CHECK(whole("udp 203.0.113.9:9 > 10.1.0.9:1") == rule_action::possible_reply);
 }
 
+TEST_CASE("a match leaves out the flows of its exceptions, and their replies") {
+  set_world world;
+  world.editor.load("kids", list_of_lines("10.1.0.7\n"));
+  world.follow(world.replica);
+  dataplane::rule_match homes, dns;
+  homes.source = parse_prefix("10.1.0.0/16").value();
+  dns.destination_ports = {53, 53};
+  const model::match_sets narrowed{{}, {{dns}, {{}, {"", "kids"}}, {{}, {"", "never-loaded"}}}};
+  const classified edge{world.sets, narrowed, homes};
+  CHECK(edge("tcp 10.1.0.8:1 > 203.0.113.9:80") == rule_action::decide);
+  CHECK(edge("tcp 203.0.113.9:80 > 10.1.0.8:1") == rule_action::reply);
+  CHECK(edge("udp 10.1.0.8:1 > 203.0.113.9:53") == rule_action::pass);
+  CHECK(edge("tcp 10.1.0.7:1 > 203.0.113.9:80") == rule_action::pass);
+  CHECK(edge("tcp 203.0.113.9:80 > 10.1.0.7:1") == rule_action::pass);
+
+  actors::edge_sets starting;
+  starting.await_list();
+  CHECK(classified{starting, narrowed, homes}("tcp 10.1.0.7:1 > 203.0.113.9:80") == rule_action::unread);
+}
+
 TEST_CASE("lookups see a batch of changes whole or not at all", "[threads]") {
   set_world world;
   const auto one = list_of_lines("10.1.0.7\n"), other = list_of_lines("10.1.0.8\n");
   world.editor.load("kids", one);
   world.follow(world.replica);
-  const auto questions = world.sets.questions({"kids"}).value_or(std::vector<dataplane::set_question>{});
+  const auto questions = world.sets.questions({"kids"}).value_or(dataplane::set_questions{});
   const std::array packets{packet_of("tcp 10.1.0.7:1 > 203.0.113.9:80"), packet_of("tcp 10.1.0.8:1 > 203.0.113.9:80")};
   std::atomic<int> torn = 0;
   std::jthread reader{[&](const std::stop_token& stop) {

@@ -1,6 +1,7 @@
 """A billing system's list gives 50,000 subscribers parental control in one command, and RADIUS accounting adds and removes them.
 Runs configs/subscribers.yaml."""
 
+import datetime
 import ipaddress
 import time
 from pathlib import Path
@@ -18,6 +19,16 @@ print("listening", flush=True)
 signal.pause()
 """
 CONNECT = "import socket, sys; socket.create_connection((sys.argv[2], int(sys.argv[3])), 1.5, (sys.argv[1], 0))"
+
+HOLD = """
+import socket, sys
+connection = socket.create_connection((sys.argv[2], 80), 20, (sys.argv[1], 0))
+print("open", flush=True)
+try:
+    connection.recv(1)
+except ConnectionResetError:
+    print("reset")
+"""
 
 
 def start(lab: Lab, file: ClusterFile) -> None:
@@ -72,6 +83,21 @@ def follow_radius(lab: Lab, report: Report) -> None:
     report.check(account(lab, "Stop") and not sets_of(lab, "bob"), "a Stop takes him out", "in no set")
 
 
+def suspend_and_look_back(lab: Lab, report: Report) -> None:
+    lab.apply(services=[{"name": "suspension", "priority": 400, "action": "reject",
+                         "match": [{"source_set": "suspended", "except": [{"destination": BLOCKED}]}]}])
+    lab.await_edges("suspension")
+    account(lab, "Start")
+    then = datetime.datetime.now(datetime.UTC).isoformat(timespec="milliseconds")
+    holder = lab[HOSTS[BOB]].start_python(HOLD, BOB, SITE).expect("open")
+    show(lab, "set", "add", "suspended", BOB, "--label", "bob")
+    report.check(holder.line().strip() == "reset", "a suspension resets bob's open connection", SITE)
+    report.check(not reaches(lab, BOB, SITE) and reaches(lab, BOB, BLOCKED), "he reaches only the exception", BLOCKED)
+    access.account(lab["store1"], RADIUS, SECRET, "Start", "dora", f"Framed-IP-Address = {BOB}")
+    report.check_eventually(lambda: reaches(lab, BOB, SITE), "the address's next holder is not suspended", evidence=lambda _: "dora")
+    show(lab, "subscriber", "show", BOB, "--at", then)
+
+
 def connect_from_outside(lab: Lab, report: Report) -> None:
     report.check(reaches(lab, SITE, ALICE, 22) and not reaches(lab, SITE, ALICE, 23), "the firewall decides what comes in from outside",
                  "22 open, 23 shut")
@@ -90,6 +116,7 @@ def run(lab: Lab, report: Report) -> None:
     report.check(reaches(lab, ALICE, BLOCKED), "a set that was never loaded has no members", BLOCKED)
     load_billing_list(lab, report)
     follow_radius(lab, report)
+    suspend_and_look_back(lab, report)
     connect_from_outside(lab, report)
 
 

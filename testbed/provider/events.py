@@ -7,7 +7,8 @@ from collections.abc import Iterator
 
 from testbed import Failure, eventually
 from testbed.access import DhcpClient, account
-from testbed.provider.day import KID, NEWS, TIMEOUT_S, Day, Event
+from testbed.provider.connection import Connection
+from testbed.provider.day import DEBTOR, KID, NEWS, TIMEOUT_S, Day, Event
 from testbed.provider.network import ADULT, GOOD, SUBSCRIBER, birdc
 
 NODES = ("sub1", "border1", "dc1", "store3", "sub2", "border2", "dc2")
@@ -97,6 +98,19 @@ def block_at_firewalls(day: Day) -> Iterator[None]:
 
 
 @contextlib.contextmanager
+def suspend(day: Day) -> Iterator[None]:
+    """During a download, and with a silent connection. The others' traffic goes on."""
+    connections = [Connection(day.lab, source, kind) for source in DEBTOR for kind in ("download", "quiet")]
+    day.lab.glocal("set", "add", "suspended", *DEBTOR, "--label", "dan")
+    for connection in connections:
+        connection.await_reset(TIMEOUT_S)
+    with day.forbidding("nothing of the suspended subscriber gets out", "subscriber", DEBTOR, NEWS):
+        yield
+    day.lab.glocal("set", "remove", "suspended", *DEBTOR)
+    day.await_open("subscriber", DEBTOR, NEWS)
+
+
+@contextlib.contextmanager
 def laptop_stays(day: Day) -> Iterator[None]:
     """A kid's, with a lease and an address by SLAAC. The broadband gateway tells one datacentre of its start, the other of its stop."""
     def tell(node: str, status: str) -> None:
@@ -167,12 +181,12 @@ def fault_of(fault: str, node: str) -> Event:
 
 EVENTS = {event.name: event for event in (
     Event("block a site by a set", block_by_set), Event("block a site by a service", block_by_service),
-    Event("block a site at the firewalls", block_at_firewalls),
+    Event("block a site at the firewalls", block_at_firewalls), Event("suspend a subscriber", suspend),
     Event("lose the Internet", lose_the_internet, is_outage=True), Event("lose the store", lose_the_store, is_outage=True),
     *(fault_of(fault, node) for fault in FAULTS for node in NODES))}
 VISITORS = ("laptop", "home")
 WHOLE_DAY = [*VISITORS, *EVENTS, *VISITORS]
-SHORT_DAY = [*VISITORS, "block a site by a set", "drain border2", "reload sub2", "cut off border1", "kill sub1", "laptop", "kill dc2"]
+SHORT_DAY = [*VISITORS, "block a site by a set", "suspend a subscriber", "drain border2", "reload sub2", "cut off border1", "kill sub1", "laptop", "kill dc2"]
 
 
 def plan(names: list[str], seed: int = 0) -> list[Event]:

@@ -4,6 +4,7 @@
 #include "node/config/config_report.hpp"
 #include "tools/glocal/catalogue/catalogue.hpp"
 #include "tools/glocal/cluster/clusters.hpp"
+#include "tools/glocal/flows/flow_ending.hpp"
 #include "tools/glocal/options.hpp"
 #include "tools/shared/command_reference.hpp"
 
@@ -206,8 +207,8 @@ int main(int argc, char** argv) {
   sub->add_option("FLOW", text, "its 5-tuple, as 'flow ls' shows it; a partial one searches all flows")->required();
   sub->callback([&] { result = chain_explain(view, text); });
 
-  auto* flow =
-      command(app, "flow", "Show the flows in the global state", "  glocal flow ls\n  glocal flow show 10.1.0.7:51514");
+  auto* flow = command(app, "flow", "Show and end the flows in the global state",
+                       "  glocal flow ls\n  glocal flow show 10.1.0.7:51514");
   flow->require_subcommand(1);
   sub = command(*flow, "ls", "List the flows, or those that fit all options",
                 "  glocal flow ls\n  glocal flow ls --service web --source 10.1.0.0/24 -o json");
@@ -239,6 +240,13 @@ int main(int argc, char** argv) {
   sub->add_option("TEXT", text, "all or part of the 5-tuple, as 'flow ls' shows it; a partial one searches all flows")
       ->required();
   sub->callback([&] { result = flow_show(view, text); });
+  store_options ending;
+  sub = command(*flow, "end", "End the flows that 'flow show' shows; TCP connections are reset",
+                "  glocal flow end 10.1.0.7:51514\n  glocal flow end 'tcp 10.1.0.7:51514 > 203.0.113.9:80'");
+  add_whom_to_ask(sub, ending, "5s");
+  add_format(sub, ending.format);
+  sub->add_option("TEXT", text, "all or part of the 5-tuple, as 'flow ls' shows it")->required();
+  sub->callback([&] { result = flow_end(ending, text); });
 
   actor_options looking;
   const auto add_actor_view = [&](CLI::App* to) {

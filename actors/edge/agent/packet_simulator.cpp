@@ -221,7 +221,8 @@ void packet_simulator::foretell_path(const std::shared_ptr<foretelling>& about, 
                                      std::size_t position) {
   if (const auto* known = paths_.path(path.id))
     path = *known;
-  if (!path.instances.empty())
+  const auto* service = rules_.binding_named(path.service);
+  if (!path.instances.empty() || (service != nullptr && service->service.action == model::service_action::pass))
     return locate_and_walk(about, path, way, position);
   context_.store.get(
       store::table::paths, model::keys::path(path.id),

@@ -23,6 +23,7 @@ void rule_programmer::bind(const std::vector<service_binding>& services, const s
   by_cookie_.clear();
   by_name_.clear();
   bindings_ = services;
+  rewriting_ = rewriting;
   for (const auto& each : bindings_)
     by_cookie_[each.cookie] = by_name_[each.service.name] = &each;
   auto rules = compile_rules(bindings_, rewriting);
@@ -82,7 +83,7 @@ void rule_programmer::submit_rules() {
 
 void rule_programmer::follow_sets() {
   /// New flows see a member at once. To classify the running ones again costs each of them a packet on the slow path.
-  constexpr std::chrono::milliseconds reclassifying_period{1000};
+  constexpr std::chrono::milliseconds reclassifying_period{500};
   const auto sets = context_.settings.sets->version();
   if (!compiled_ || submitted_set_rules_->empty() || sets == submitted_sets_)
     return;
@@ -96,6 +97,11 @@ void rule_programmer::follow_sets() {
 const service_binding* rule_programmer::binding_of(std::uint64_t cookie) const {
   const auto found = by_cookie_.find(cookie);
   return found == by_cookie_.end() ? nullptr : found->second;
+}
+
+const service_binding* rule_programmer::present_binding_of(std::uint64_t cookie) const {
+  const auto found = by_cookie_.lower_bound(cookie >> 32 << 32);
+  return found != by_cookie_.end() && dataplane::is_same_service(found->first, cookie) ? found->second : nullptr;
 }
 
 const service_binding* rule_programmer::binding_named(std::string_view service) const {

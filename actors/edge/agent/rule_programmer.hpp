@@ -31,12 +31,14 @@ public:
   /// Replaces all services. The switch gets their rules when they are compiled.
   void bind(const std::vector<service_binding>& services, const std::set<std::string>& rewriting);
 
-  /// Gives the switch the sets that have been read. For members that were added in place, it has flows of no service
+  /// Gives the switch the sets that have been read. For members that have come or gone in place, it has running flows
   /// classified again.
   void follow_sets();
 
   /// Null when there is none. Valid until the next bind().
   [[nodiscard]] const service_binding* binding_of(std::uint64_t cookie) const;
+  /// The same of a cookie that the service may have had before a change.
+  [[nodiscard]] const service_binding* present_binding_of(std::uint64_t cookie) const;
   [[nodiscard]] const service_binding* binding_named(std::string_view service) const;
   /// The cookie of the service that is to decide a new flow. While the switch still has former rules, a flow of a
   /// service that has changed is classified again here: it must not get the new chain by an old match.
@@ -45,6 +47,7 @@ public:
   /// attachment, so not for one that another edge has let pass.
   [[nodiscard]] bool takes_inbound(const dataplane::packet_in& packet) const;
 
+  [[nodiscard]] bool rewrites(const std::string& vnf_class) const { return rewriting_.contains(vnf_class); }
   [[nodiscard]] std::size_t services() const noexcept { return bindings_.size(); }
   /// The switch has yet to get the rules of the last bind().
   [[nodiscard]] bool is_compiling() const noexcept { return awaits_rules_ || awaits_sets_; }
@@ -59,6 +62,7 @@ private:
   const agent_context& context_;
   command_queue& commands_;
   std::vector<service_binding> bindings_;
+  std::set<std::string> rewriting_;
   /// Into them: both are asked for each flow that ends.
   std::map<std::uint64_t, const service_binding*> by_cookie_;
   std::map<std::string_view, const service_binding*> by_name_;

@@ -1,5 +1,6 @@
 #include "actors/edge/agent/switch_agent.hpp"
 
+#include "actors/edge/shared/ending_names.hpp"
 #include "actors/edge/shared/offer_listener.hpp"
 #include "actors/edge/shared/session_messages.hpp"
 #include "actors/model/keys.hpp"
@@ -98,6 +99,8 @@ caf::behavior switch_agent::make_behavior() {
         for (const auto& order : answers.disowned)
           commands_.submit(order);
       },
+      [this](const flows_taken& outcome) { follow(outcome); },
+      [this](const end_flows& order) { commands_.submit(order); },
       [this](const begin_trace& wanted) { return traces_.begin(wanted); },
       [this](const end_trace& which) { traces_.end(which); },
       [this](const foretell_packet& question) { return simulator_.foretell(question); },
@@ -178,6 +181,7 @@ void switch_agent::handle(std::span<const event> events) {
   std::map<std::uint64_t, packet_in_batch> to_decide;
   std::map<std::uint64_t, flows_ended> ended;
   std::map<std::uint64_t, flows_listed> listed;
+  std::map<std::uint64_t, flows_to_take> rematched;
   std::vector<packet_in> to_look_up;
   flows_translated translated;
   const auto hand_over = [&](auto& batches) {
@@ -214,6 +218,12 @@ void switch_agent::handle(std::span<const event> events) {
     }
     if (const auto* flow = std::get_if<flow_translated>(&event)) {
       translated.items.push_back({*flow, vlans_.instance_before(flow->arm)});
+      continue;
+    }
+    if (const auto* flow = std::get_if<flow_rematched>(&event)) {
+      const auto* next = rules_.present_binding_of(flow->rule_cookie);
+      if (auto change = next != nullptr ? change_of(*flow, next->service) : std::nullopt)
+        rematched[next->cookie].items.push_back(std::move(*change));
       continue;
     }
     if (const auto* host = std::get_if<host_appeared>(&event)) {
@@ -255,6 +265,7 @@ void switch_agent::handle(std::span<const event> events) {
   }
   // In the order of a flow's life: the next packet of one that has ended is often among the same events.
   hand_over(listed);
+  hand_over(rematched);
   hand_over(ended);
   for (auto& [cookie, batch] : to_decide)
     if (const auto* binding = rules_.binding_of(cookie);
@@ -287,7 +298,8 @@ void switch_agent::hand_over(std::uint64_t cookie, Batch batch, Unclaimed unclai
     send(module, std::move(batch));
   };
   if (service != nullptr)
-    modules_.await(*service, std::is_same_v<Batch, packet_in_batch>, std::move(errand));
+    modules_.await(*service, std::is_same_v<Batch, packet_in_batch> || std::is_same_v<Batch, flows_to_take>,
+                   std::move(errand));
   else
     errand({});
 }
@@ -316,6 +328,49 @@ void switch_agent::hand_over(std::uint64_t cookie, flows_ended batch) {
 
 void switch_agent::hand_over(std::uint64_t cookie, flows_listed batch) {
   hand_over(cookie, std::move(batch), [](const flows_listed&) {});
+}
+
+/// A flow that its new service can't take in time must not go on past that one's chain.
+void switch_agent::hand_over(std::uint64_t cookie, flows_to_take batch) {
+  hand_over(cookie, std::move(batch), [this, cookie](const flows_to_take& late) {
+    const auto* present = rules_.present_binding_of(cookie);
+    if (present != nullptr && present->cookie != cookie)
+      hand_over(present->cookie, late);
+    else if (present != nullptr)
+      follow({.refused = late.items});
+  });
+}
+
+std::optional<flows_to_take::item> switch_agent::change_of(const flow_rematched& flow,
+                                                           const model::service& next) const {
+  const auto* path = view_.path(flow.path);
+  if (path == nullptr || next.name == path->service)
+    return std::nullopt;
+  flows_to_take::item out{flow, path->service, {}};
+  for (const auto& name : path->instances)
+    if (const auto* instance = view_.instance(name)) {
+      out.crossed.emplace_back(instance->vnf_class, name);
+      if (rules_.rewrites(instance->vnf_class))
+        out.rewriting.insert(instance->vnf_class);
+    }
+  return out;
+}
+
+void switch_agent::follow(const flows_taken& outcome) {
+  for (const auto& each : outcome.refused)
+    commands_.submit(remove_flow{each.flow.tenant, each.flow.forward, true});
+  std::map<std::uint64_t, flows_ended> left;
+  for (const auto& each : outcome.moved)
+    if (const auto* former = rules_.binding_named(each.former_service))
+      left[former->cookie].items.push_back({.tenant = each.flow.tenant,
+                                            .forward = each.flow.forward,
+                                            .why = removal::commanded,
+                                            .path = each.flow.path});
+  for (auto& [cookie, batch] : left)
+    hand_over(cookie, std::move(batch));
+  if (const auto watcher = directory_->find(edge_names::ending_watcher(settings_.node));
+      watcher && !outcome.moved.empty())
+    send(watcher, flows_taken{outcome.moved});
 }
 
 void switch_agent::look_up_mappings(const packet_in& packet) {

@@ -59,8 +59,13 @@ private:
   void hand_over(std::uint64_t cookie, packet_in_batch batch);
   void hand_over(std::uint64_t cookie, flows_ended batch);
   void hand_over(std::uint64_t cookie, flows_listed batch);
+  void hand_over(std::uint64_t cookie, flows_to_take batch);
   template <class Batch, class Unclaimed>
   void hand_over(std::uint64_t cookie, Batch batch, Unclaimed unclaimed);
+  /// Nothing when the flow stays where it is.
+  [[nodiscard]] std::optional<flows_to_take::item> change_of(const dataplane::flow_rematched& flow,
+                                                             const model::service& next) const;
+  void follow(const flows_taken& outcome);
   void look_up_mappings(const dataplane::packet_in& packet);
   void tell_of_translations(flows_translated news);
   void ask_for_flows();

@@ -68,6 +68,7 @@ const char* name_of(rule_action action) noexcept {
   case rule_action::reply: return "reply";
   case rule_action::possible_reply: return "possible_reply";
   case rule_action::drop: return "drop";
+  case rule_action::reject: return "reject";
   case rule_action::pass: return "pass";
   case rule_action::unread: return "drop, as a set is not read yet";
   case rule_action::decide: break;

@@ -26,6 +26,9 @@ struct class_traits {
   bool rewrites = false;
   /// For this service: one that takes connections from outside needs it of each class with state.
   bool is_per_subscriber = false;
+  bool is_stateful = true;
+  /// It may keep tenants apart by their paths' tags, so a connection has to stay on its path.
+  bool has_zones = false;
 
   bool operator==(const class_traits&) const = default;
 };
@@ -38,7 +41,8 @@ struct class_traits {
     if (const auto known = all.find(name); known != all.end())
       out.push_back(
           {name, known->second.when_down, known->second.rewrites,
-           known->second.is_per_subscriber() || (known->second.stateful && service.inbound == model::inbound::chain)});
+           known->second.is_per_subscriber() || (known->second.stateful && service.inbound == model::inbound::chain),
+           known->second.stateful, known->second.rewrites && known->second.tenants.size() != 1});
   return out;
 }
 

@@ -50,11 +50,11 @@ public:
     ++published_;
   }
   /// @return its chain when there are flows on it, else nothing.
-  chain erase(model::path_id id) {
+  std::optional<chain> erase(model::path_id id) {
     const auto known = paths_.find(id);
     if (known == paths_.end() || known->second.instances == nullptr)
       return {};
-    auto left = known->second.flows > 0 ? known->second.instances->instances() : chain{};
+    auto left = known->second.flows > 0 ? std::optional{known->second.instances->instances()} : std::nullopt;
     const auto ways = by_chain_.find(*known->second.instances);
     std::erase(ways->second, &known->second);
     if (ways->second.empty()) {

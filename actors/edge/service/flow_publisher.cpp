@@ -16,10 +16,11 @@ void flow_publisher::publish(std::vector<proposed_flow> flows) {
     const auto& settings = context_.settings;
     const auto& packet = flow.packet;
     auto label = settings.sets->label_of(packet.tenant, packet.tuple.source);
-    auto row = label.empty() && !is_inbound(packet)
+    auto row = label.empty() && !is_inbound(packet) && !packet.is_midstream
                    ? records_.encode(flow.path, packet.tuple, packet.tenant)
                    : model::encode(model::flow_record{settings.service.name, settings.edge, flow.path, packet.tuple,
-                                                      packet.tenant, std::move(label), is_inbound(packet)});
+                                                      packet.tenant, std::move(label), is_inbound(packet),
+                                                      packet.is_midstream});
     return store::put_if_absent_op{store::table::flows, model::keys::flow(packet.tenant, packet.tuple), std::move(row),
                                    settings.lease};
   };

@@ -63,6 +63,8 @@ public:
   void add_published(const proposed_flow& flow, store::revision version);
   /// A flow that is programmed without the store's answer. False when there is no room for it.
   [[nodiscard]] bool add_unpublished(const connection_key& of, model::path_id path);
+  /// Takes flows that the switch has. Those whose host is `roamed::here` are put on the path that the list names.
+  void take_over(const flows_listed& listed);
   /// Takes a row that this edge wrote earlier. False when it is another service's, whose module is told instead.
   [[nodiscard]] bool take_back(const model::flow_record& record, store::revision version);
   /// The remembered flow if `result` is a second decision of this module for it, else nullptr.
@@ -96,7 +98,6 @@ private:
   [[nodiscard]] flow_eraser::keeper keeper_of_flows();
   void forget(const flows_ended& ended);
   void publish_again();
-  void take_over(const flows_listed& listed);
   void ask_whose(std::vector<connection_key> flows);
   void erase_left_rows();
   void publish_remembered(const remembered_flow& flow, store::revision replaced);

@@ -32,8 +32,8 @@ void path_registry::start() {
     if (const auto* path = event.now<model::service_path>(); path != nullptr && is_mine(*path))
       return learn_path(*id, path->instances);
     stock_.remove(*id);
-    if (const auto chain = paths_.erase(*id); !chain.empty() && event.what == watch_event::kind::erase)
-      put_back(chain, *id);
+    if (const auto chain = paths_.erase(*id); chain && event.what == watch_event::kind::erase)
+      put_back(*chain, *id);
   });
 }
 

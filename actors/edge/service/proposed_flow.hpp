@@ -5,9 +5,11 @@
 #include "actors/edge/service/chain_paths.hpp"
 #include "actors/edge/service/shared_chain.hpp"
 #include "actors/edge/shared/flow_memory.hpp"
+#include "actors/edge/shared/messages.hpp"
 #include "dataplane/southbound/southbound.hpp"
 
 #include <cstdint>
+#include <memory>
 
 namespace glocal::actors {
 
@@ -22,6 +24,8 @@ struct proposed_flow {
   chain_paths::path* taken = nullptr;
   /// It has gone on, with the store's answer or without.
   bool is_answered = false;
+  /// Of a flow that runs already, under another service. It needs only a path.
+  std::shared_ptr<const flows_to_take::item> running{};
 };
 
 [[nodiscard]] inline connection_key connection_of(const dataplane::packet_in& packet) noexcept {

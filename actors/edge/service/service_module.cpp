@@ -1,5 +1,6 @@
 #include "actors/edge/service/service_module.hpp"
 
+#include "actors/edge/service/running_chain.hpp"
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
 #include "actors/store/shared/names.hpp"
@@ -67,6 +68,7 @@ caf::behavior service_module::make_behavior() {
     central_.start();
   return caf::message_handler{
       [this](const packet_in_batch& batch) { decide(batch); },
+      [this](const flows_to_take& batch) { take_running(batch); },
       [this](runtime::sweep_atom) { look_for_idleness(); },
       [this](const agent_started&) {
         tell_ready();
@@ -139,6 +141,10 @@ void service_module::decide(const packet_in_batch& batch) {
       answers.refusals.push_back({packet.hold, dataplane::refuse::verdict::drop, drop_reason::decision_refused});
       continue;
     }
+    if (settings_.service.blocks()) { // the switch has yet to get its rules
+      answers.refusals.push_back({packet.hold, dataplane::refuse::verdict::drop, drop_reason::policy_drop});
+      continue;
+    }
     const auto& egress = batch.egresses.empty() ? nowhere : batch.egresses[i];
     if (is_central()) {
       for_mano.push_back(packet);
@@ -169,6 +175,54 @@ void service_module::keep_subscriber(const dataplane::packet_in& packet, shared_
   for (auto path = paths.rbegin(); path != paths.rend(); ++path)
     if (const auto* used = *path != 0 ? paths_.published().chain_of(*path) : nullptr)
       chain = chooser_.kept_to(chain, *used, why);
+}
+
+/// Also with `decide: central`: only classes without state get new instances here.
+void service_module::take_running(const flows_to_take& batch) {
+  const auto classes = settings_.classes->read(address());
+  flows_taken outcome;
+  std::vector<proposed_flow> with_path;
+  for (const auto& each : batch.items) {
+    const dataplane::packet_in as_packet{.tenant = each.flow.tenant, .tuple = each.flow.forward};
+    const auto chosen = chooser_.choose(as_packet.tenant, as_packet.tuple, clock().now().time_since_epoch());
+    if (chosen)
+      chooser_.forget(*chosen);
+    auto chain = chosen ? chain_for_running_flow(each, classes, *chosen) : std::nullopt;
+    if (!chain) {
+      outcome.refused.push_back(each);
+      continue;
+    }
+    proposed_flow flow{
+        .packet = as_packet, .chain = std::move(*chain), .running = std::make_shared<const flows_to_take::item>(each)};
+    if (const auto path = paths_.take_path(flow.chain))
+      with_path.emplace_back(std::move(flow)).path = path->id;
+    else
+      paths_.await_path(std::move(flow));
+  }
+  move_running(with_path);
+  paths_.publish_awaited_paths();
+  switch_.tell(std::move(outcome));
+}
+
+void service_module::move_running(std::vector<proposed_flow>& flows) {
+  program_flows answers;
+  flows_listed listed;
+  flows_taken outcome;
+  for (const auto& flow : flows)
+    if (flow.running) {
+      if (paths_.is_news(flow.path))
+        answers.paths.push_back(paths_.own_path(flow.path, flow.chain));
+      listed.items.push_back({flow.packet.tenant, flow.packet.tuple, flow.path, dataplane::roamed::here});
+      outcome.moved.push_back(*flow.running);
+    }
+  if (listed.items.empty())
+    return;
+  std::erase_if(flows, [](const proposed_flow& flow) { return flow.running != nullptr; });
+  switch_.tell(std::move(answers));
+  flows_.take_over(listed);
+  for (const auto& flow : listed.items) // it is counted there twice now
+    paths_.leave(flow.path);
+  switch_.tell(std::move(outcome));
 }
 
 void service_module::ask_mano(std::vector<dataplane::packet_in> packets,
@@ -250,6 +304,7 @@ void service_module::look_ahead(std::size_t i) const noexcept {
 }
 
 void service_module::path_published(std::vector<proposed_flow> flows) {
+  move_running(flows);
   for (const auto& flow : flows)
     if (flow.packet.trace != 0)
       tracer_.note(flow.packet, "path_published", {{"path", model::keys::path(flow.path)}});
@@ -258,9 +313,12 @@ void service_module::path_published(std::vector<proposed_flow> flows) {
 
 void service_module::path_failed(const std::vector<proposed_flow>& flows) {
   program_flows answers;
+  flows_taken outcome;
   for (const auto& flow : flows)
-    go_on_without_store(flow, answers);
+    flow.running ? outcome.refused.push_back(*flow.running) : go_on_without_store(flow, answers);
   switch_.answer(std::move(answers));
+  if (!outcome.refused.empty())
+    switch_.tell(std::move(outcome));
 }
 
 void service_module::answer_published(const flow_publisher::reply& reply) {

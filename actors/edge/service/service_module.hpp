@@ -69,6 +69,9 @@ private:
   void decide(const packet_in_batch& batch);
   /// Gives `chain` the instances of `per_subscriber` classes that the subscriber's running flows have.
   void keep_subscriber(const dataplane::packet_in& packet, shared_chain& chain, chain_chooser::explanation* why);
+  void take_running(const flows_to_take& batch);
+  /// Takes the running flows out of `flows`, and moves them to the paths that they are counted on.
+  void move_running(std::vector<proposed_flow>& flows);
   void ask_mano(std::vector<dataplane::packet_in> packets, std::vector<model::chain_question::flow> flows);
   void take_central(const std::vector<dataplane::packet_in>& packets, const central_link::outcome& told);
   void note_script_error(const std::string& error);

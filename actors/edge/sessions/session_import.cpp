@@ -59,8 +59,7 @@ bool session_import::is_wanted(const source_row& row) const {
 }
 
 bool session_import::may_be_wanted(const source_row& row) const {
-  return row.session && (paths_.contains(row.session->path) || row.session->flow.protocol == ip_protocol::udp) &&
-         !is_closed(row.session->entry.state) && row.session->holder != owner_.table->identity() &&
+  return row.session && !is_closed(row.session->entry.state) && row.session->holder != owner_.table->identity() &&
          (row.session->vnf_class == owner_.instance.vnf_class || !context_.settings.rules.checks_class);
 }
 

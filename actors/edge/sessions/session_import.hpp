@@ -69,7 +69,7 @@ private:
 
   void follow(const store::watch_event& event);
   void enqueue(rows_by_key::value_type& row);
-  /// Its flow is worth reading: that of UDP may be on a wanted path by now.
+  /// Its flow is worth reading: it may be on a wanted path by now.
   [[nodiscard]] bool may_be_wanted(const source_row& row) const;
   [[nodiscard]] bool is_wanted(const source_row& row) const;
   void check_some();

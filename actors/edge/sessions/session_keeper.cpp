@@ -64,6 +64,11 @@ caf::behavior session_keeper::make_behavior() {
         looks_later_ = false;
         look();
       },
+      [this](const dataplane::end_flows& order) {
+        for (auto& [name, its] : instances_)
+          its.holder->writer().forget_ended(*order.which);
+        look_soon();
+      },
       [this](runtime::sweep_atom) {
         delayed_send(this, between_session_renewals, runtime::sweep_atom_v);
         keep_lease(false);

@@ -67,6 +67,14 @@ void session_writer::find_again(const std::set<model::path_id>& paths) {
     }
 }
 
+void session_writer::forget_ended(const dataplane::flow_selection& ended) {
+  for (auto& [name, its] : entries_)
+    if (its.row.path != 0 && ended.has(its.row.tenant, its.row.flow)) {
+      its.may_have_ended = true;
+      enqueue(name, its);
+    }
+}
+
 void session_writer::enqueue(const model::zoned_tuple& name, known_entry& its) {
   if (!std::exchange(its.is_queued, true))
     unfound_.push_back(name);
@@ -123,12 +131,15 @@ void session_writer::find_some() {
 void session_writer::take(const std::vector<model::connection>& asked,
                           const std::vector<std::vector<found_flow>>& found) {
   const auto tags = context_.settings.tags->of(owner_.instance.name);
+  session_edits edits;
   for (std::size_t i = 0; i < asked.size(); ++i) {
     const auto known = entries_.find(asked[i].original);
     if (known == entries_.end() || known->second.is_queued) // it may be the tuple's next connection by now
       continue;
     auto& its = known->second;
     const auto* flow = choose(its.row.entry, found[i], tags);
+    if (std::exchange(its.may_have_ended, false) && flow == nullptr)
+      edits.erased.push_back(known->first);
     if (flow == nullptr) {
       if (its.row.path == 0 && ++its.attempts < most_attempts_to_find)
         retries_.emplace_back(context_.now() + between_attempts, known->first);
@@ -148,6 +159,8 @@ void session_writer::take(const std::vector<model::connection>& asked,
     row.tag = tags.contains(flow->path) ? tags.at(flow->path) : std::uint16_t{0};
     publish(its);
   }
+  if (!edits.erased.empty())
+    owner_.table->edit(std::move(edits), [](const auto&) {});
 }
 
 /// Tenants may have the same tuple at once. Then only the zone tells whose the entry is.

@@ -9,6 +9,7 @@
 #include "actors/edge/sessions/flow_finder.hpp"
 #include "actors/edge/sessions/session_rows.hpp"
 #include "actors/edge/shared/session_table.hpp"
+#include "dataplane/southbound/flow_selection.hpp"
 
 #include <deque>
 #include <map>
@@ -37,6 +38,8 @@ public:
   [[nodiscard]] std::vector<model::zoned_tuple> drop(const std::set<model::path_id>& paths);
   /// These paths have gone. The flows of their entries are looked up again.
   void find_again(const std::set<model::path_id>& paths);
+  /// These flows have been ended. The function forgets their connections, unless a flow has begun again.
+  void forget_ended(const dataplane::flow_selection& ended);
   /// Goes on with what waits. Call it after the calls above, and in each look.
   void look();
 
@@ -57,6 +60,8 @@ private:
     /// It is in `unfound_`, behind those that are being looked up.
     bool is_queued = false;
     std::uint8_t attempts = 0;
+    /// Its entry is erased if its flow is not found.
+    bool may_have_ended = false;
   };
   struct barrier {
     /// Until so many entries were looked up, and then until that mark of the rows.

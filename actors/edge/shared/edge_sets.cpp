@@ -11,6 +11,8 @@ std::string text_of(const model::match_sets& named) {
                                   {"destination_set=", &named.destination_set}})
     if (!name->empty())
       out.append(out.empty() ? "" : ",").append(key).append(*name);
+  if (!named.except.empty())
+    out.append(out.empty() ? "" : ",").append("exceptions=").append(std::to_string(named.except.size()));
   return out;
 }
 
@@ -29,10 +31,21 @@ std::string edge_sets::label_at(model::tenant_id tenant, const ip_address& addre
   return {};
 }
 
-std::optional<std::vector<dataplane::set_question>> edge_sets::questions(const model::match_sets& named) const {
+std::optional<dataplane::set_questions> edge_sets::questions(const model::match_sets& named) const {
+  const std::lock_guard lock{mutex_};
+  auto sets = tables_of(named);
+  if (!sets)
+    return {};
+  dataplane::set_questions out{std::move(*sets)};
+  for (const auto& each : named.except)
+    if (auto its = tables_of(each.sets))
+      out.except.push_back({each.match, std::move(*its)});
+  return out;
+}
+
+std::optional<std::vector<dataplane::set_question>> edge_sets::tables_of(const model::named_sets& named) const {
   using enum dataplane::set_subject;
   std::vector<dataplane::set_question> out;
-  const std::lock_guard lock{mutex_};
   for (const auto& [subject, name] :
        {std::pair{packet, &named.set}, {source, &named.source_set}, {destination, &named.destination_set}}) {
     if (name->empty())
@@ -119,9 +132,9 @@ void edge_sets::erase(const std::string& name) {
     tell_of(name, version_.tables);
 }
 
-void edge_sets::note_additions(const std::string& name) {
+void edge_sets::note_changed_members(const std::string& name) {
   const std::lock_guard lock{mutex_};
-  tell_of(name, version_.additions);
+  tell_of(name, version_.members);
 }
 
 void edge_sets::tell_of(const std::string& name, std::uint64_t& version) {

@@ -36,7 +36,7 @@ struct set_use {
 };
 using set_uses = std::map<std::string, set_use>;
 
-/// `set=kids,destination_set=blocked`
+/// `set=kids,destination_set=blocked`; exceptions are counted.
 [[nodiscard]] std::string text_of(const model::match_sets& named);
 
 class edge_sets {
@@ -53,7 +53,7 @@ public:
   bool keeps_former_labels = false;
 
   /// What a rule that names these sets has to ask. Nothing when one of them is empty, so that no packet fits.
-  [[nodiscard]] std::optional<std::vector<dataplane::set_question>> questions(const model::match_sets& named) const;
+  [[nodiscard]] std::optional<dataplane::set_questions> questions(const model::match_sets& named) const;
   [[nodiscard]] dataplane::membership ask(const model::match_sets& named, const dataplane::packet_fields& packet) const;
 
   /// Those that a service names, and that the store does not have.
@@ -61,7 +61,7 @@ public:
 
   /// Each rises with a change: of what questions() gives, and of the members within a table.
   struct versions {
-    std::uint64_t tables = 0, additions = 0;
+    std::uint64_t tables = 0, members = 0;
     bool operator==(const versions&) const = default;
   };
   [[nodiscard]] versions version() const;
@@ -80,8 +80,8 @@ public:
   void put(const std::string& name, std::shared_ptr<const dataplane::member_table> table,
            std::shared_ptr<const shared_members> members);
   void erase(const std::string& name);
-  /// The set's table has got members in place.
-  void note_additions(const std::string& name);
+  /// The set's table has got or lost members in place.
+  void note_changed_members(const std::string& name);
 
 private:
   struct held_set {
@@ -90,6 +90,8 @@ private:
     std::shared_ptr<const shared_members> members;
   };
 
+  /// Nothing when one of them is empty. REQUIRES: `mutex_` is held.
+  [[nodiscard]] std::optional<std::vector<dataplane::set_question>> tables_of(const model::named_sets& named) const;
   /// Counts a change of the set, if a service uses it. REQUIRES: `mutex_` is held.
   void tell_of(const std::string& name, std::uint64_t& version);
 

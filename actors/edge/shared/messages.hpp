@@ -76,6 +76,23 @@ struct flows_ended {
   std::vector<dataplane::flow_removed> items;
 };
 
+/// Switch agent → service module: running flows of other services that are now this one's.
+struct flows_to_take {
+  struct item {
+    dataplane::flow_rematched flow;
+    std::string former_service;
+    /// What it crosses, in that order: class and instance.
+    std::vector<std::pair<std::string, std::string>> crossed;
+    /// Those of these classes that rewrite.
+    std::set<std::string> rewriting{};
+  };
+  std::vector<item> items;
+};
+/// Service module → switch agent: of those, the flows that it has taken, and the flows that can't go on.
+struct flows_taken {
+  std::vector<flows_to_take::item> moved{}, refused{};
+};
+
 /// Switch agent → translation keeper. Without items: an instance that rewrites runs here.
 struct flows_translated {
   struct item {
@@ -293,6 +310,10 @@ struct lease_regained {};
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::packet_in_batch)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::flows_ended)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::flows_to_take)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::flows_taken)
+/// To the switch agent, and to the session keeper.
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::dataplane::end_flows)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::flows_translated)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::which_flows)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::flows_listed)

@@ -33,7 +33,7 @@ rule_match translated_replies_of(const rule_match& match) {
 } // namespace
 
 std::uint64_t cookie_of(const model::service& service) {
-  return hash_text(model::encode(service));
+  return hash_text(service.name) << 32 | hash_text(model::encode(service)) >> 32;
 }
 
 void add_rules_of_match(const service_binding& of, const rule_match& match, std::vector<rule>& to) {
@@ -42,7 +42,12 @@ void add_rules_of_match(const service_binding& of, const rule_match& match, std:
   const auto of_reply = (stateful || service.inbound == model::inbound::chain ? drops_unknown : 0) |
                         (service.on_store_loss == model::fallback::drop ? drops_without_store : 0);
   const auto priority = std::min<std::uint32_t>(service.priority, UINT16_MAX);
-  to.push_back({match, begins | priority, cookie, static_cast<std::uint32_t>(rule_action::decide)});
+  const auto action = !service.blocks()                               ? rule_action::decide
+                      : service.action == model::service_action::drop ? rule_action::drop
+                                                                      : rule_action::reject;
+  to.push_back({match, begins | priority, cookie, static_cast<std::uint32_t>(action)});
+  if (service.blocks()) // its flows have no replies
+    return;
   if (match.vlan || match.dscp) {
     auto wide = match.mirrored();
     wide.vlan.reset();
@@ -79,7 +84,7 @@ std::optional<std::uint64_t> service_of_tuple(const std::vector<rule>& rules, co
   fields.protocol = tuple.protocol;
   std::vector<const rule*> fitting;
   for (const auto& each : rules)
-    if (each.action == static_cast<std::uint32_t>(rule_action::decide) && matches(tuple_part_of(each.match), fields))
+    if (is_services_own(each.action) && matches(tuple_part_of(each.match), fields))
       fitting.push_back(&each);
   std::ranges::stable_sort(fitting, std::greater{}, &rule::priority);
   for (const auto* each : fitting) {
@@ -98,7 +103,7 @@ std::vector<rule> rules_by_packet(const std::vector<rule>& rules) {
     wide.match.dscp.reset();
     wide.match.icmp_type.reset();
     wide.match.tcp_flags_value = wide.match.tcp_flags_mask = 0;
-    if (wide != each && each.action == static_cast<std::uint32_t>(rule_action::decide))
+    if (wide != each && is_services_own(each.action))
       out.push_back(wide);
   }
   return out;

@@ -26,7 +26,8 @@ struct service_binding {
 };
 
 /// A hash of the whole descriptor. Rules stay in the switch while the next are compiled, and a flow that one
-/// catalogue's rule has matched must not get another catalogue's chain. It is the same after a restart.
+/// catalogue's rule has matched must not get another catalogue's chain. It is the same after a restart. Its upper half
+/// is of the name alone, as dataplane::is_same_service() expects.
 [[nodiscard]] std::uint64_t cookie_of(const model::service& service);
 
 /// The bits of a rule's priority above those of its service's.
@@ -52,11 +53,12 @@ using rules_by_tenant = std::map<model::tenant_id, std::vector<dataplane::rule>>
 /// Behind a class that is among `rewriting`, replies go to any address and port. So such a service's match has a
 /// further *possible_reply* mirror without these, of the lowest priority.
 ///
-/// A match that names a set has only that last mirror here. Its other rules are in set_rules.hpp.
+/// A service that blocks has no mirrors. A match that names a set or has exceptions has only that last mirror here. Its
+/// other rules are in set_rules.hpp.
 [[nodiscard]] rules_by_tenant compile_rules(const std::vector<service_binding>& services,
                                             const std::set<std::string>& rewriting = {});
 
-/// The cookie of the service whose `decide` rule among a tenant's `rules` takes a flow. None if no rule does, or if
+/// The cookie of the service whose own rule among a tenant's `rules` takes a flow. None if no rule does, or if
 /// fields outside the tuple choose between two services. Cost: linear in the rules.
 [[nodiscard]] std::optional<std::uint64_t> service_of_tuple(const std::vector<dataplane::rule>& rules,
                                                             const five_tuple& tuple);

@@ -8,8 +8,6 @@ using namespace dataplane;
 
 namespace {
 
-using set_questions = std::vector<set_question>;
-
 void say(member_rule& to, std::initializer_list<membership> answers, const rule& of, rule_action action,
          std::uint32_t priority) {
   for (const auto answer : answers)
@@ -19,7 +17,7 @@ void say(member_rule& to, std::initializer_list<membership> answers, const rule&
 member_rule for_members(const rule& of, const set_questions& questions) {
   using enum membership;
   const auto action = static_cast<rule_action>(of.action);
-  member_rule out{of.match, questions, action != rule_action::decide};
+  member_rule out{of.match, questions, !is_services_own(of.action)};
   if (out.is_mirror) {
     say(out, {yes, reply_only}, of, action, of.priority);
     say(out, {unread}, of, rule_action::unread, of.priority);
@@ -53,7 +51,7 @@ void add_set_matches(set_classifier::tenant_rules& to, const std::vector<set_mat
     const auto questions = sets.questions(named);
     if (!questions)
       continue;
-    for (const auto& [table, subject] : *questions)
+    for (const auto& [table, subject] : questions->sets)
       if (table && subject != set_subject::destination && std::ranges::count(to.subscribers, table) == 0)
         to.subscribers.push_back(table);
     if (!named.set.empty() || !rules_by_packet(rules).empty())
@@ -95,6 +93,13 @@ set_uses uses_of_sets(const std::vector<service_binding>& services) {
           out[*name].needs_all |= service.inbound == model::inbound::chain;
         }
         out[named.destination_set].needs_all = true;
+        // An edge that lets a reply in has to know that its subscriber is left out, wherever that is.
+        for (const auto& each : named.except) {
+          for (const auto* name : {&each.sets.set, &each.sets.source_set})
+            out[*name].tenants.insert(service.tenant);
+          for (const auto* name : {&each.sets.set, &each.sets.source_set, &each.sets.destination_set})
+            out[*name].needs_all = true;
+        }
       }
     };
     note(service.sets);
@@ -108,9 +113,8 @@ set_uses uses_of_sets(const std::vector<service_binding>& services) {
 bool are_read(const set_rules_by_tenant& rules, const edge_sets& sets) {
   for (const auto& [tenant, matches] : rules)
     for (const auto& match : matches)
-      for (const auto& question : sets.questions(match.named).value_or(set_questions{}))
-        if (!question.table)
-          return false;
+      if (!sets.questions(match.named).value_or(set_questions{}).are_read())
+        return false;
   return true;
 }
 

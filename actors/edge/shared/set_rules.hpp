@@ -1,5 +1,6 @@
 #pragma once
-// The rules of matches that name sets. They are those of service_rules.hpp, each with a question to its sets.
+// The rules of matches that name sets or have exceptions. They are those of service_rules.hpp, each with a question to
+// its sets.
 //
 // Where a set cannot answer, no packet gets past the service. While it is unread, no flow that fits the rest of the
 // match begins, in either direction. A packet for a member that only another edge has is a

@@ -102,8 +102,8 @@ void edge_switch::link_up(port_id id, std::uint64_t now_ns, tx_sink& out) noexce
 
 std::uint64_t edge_switch::deadline() const noexcept {
   return std::min({link_.deadline(), punts_.holds().deadline(), ingress_.deadline(), egress_.deadline(),
-                   upkeep_.deadline(), meter_.deadline(), offload_upkeep_.deadline(), advertiser_.deadline(),
-                   moderation_.deadline()});
+                   upkeep_.deadline(), meter_.deadline(), review_.deadline(), offload_upkeep_.deadline(),
+                   advertiser_.deadline(), moderation_.deadline()});
 }
 
 void edge_switch::expire(std::uint64_t now_ns, tx_sink& out) noexcept {
@@ -117,6 +117,7 @@ void edge_switch::expire(std::uint64_t now_ns, tx_sink& out) noexcept {
   offload_upkeep_.keep_up();
   upkeep_.keep_up();
   meter_.keep_up();
+  review_.keep_up();
   finish();
   if (now_ns >= moderation_.deadline())
     wake_agent();
@@ -163,7 +164,10 @@ void edge_switch::execute(command& order) noexcept {
     void operator()(remove_port& it) const noexcept { self.execute(it); }
     void operator()(set_path& it) const noexcept { self.execute(it); }
     void operator()(remove_path& it) const noexcept { self.execute(it); }
-    void operator()(set_classifier& it) const noexcept { self.tables_.set(it); }
+    void operator()(set_classifier& it) const noexcept {
+      self.tables_.set(it);
+      self.review_.begin_round();
+    }
     void operator()(set_mappings& it) const noexcept {
       self.tables_.set(it);
       self.egress_.follow_mappings();
@@ -172,7 +176,10 @@ void edge_switch::execute(command& order) noexcept {
     void operator()(set_secrets& it) const noexcept { self.tables_.set(it); }
     void operator()(set_detours& it) const noexcept { self.tunnels_.set_detours(it.ways); }
     void operator()(refuse& it) const noexcept { self.slow_.execute(it); }
-    void operator()(remove_flow& it) const noexcept { self.flows_.lifetimes().execute(it); }
+    void operator()(remove_flow& it) const noexcept {
+      it.ends_connection ? self.review_.execute(it) : self.flows_.lifetimes().execute(it);
+    }
+    void operator()(end_flows& it) const noexcept { self.review_.execute(it); }
     void operator()(disown_flow& it) const noexcept { self.flows_.execute(it); }
     void operator()(list_flows& it) const noexcept { self.upkeep_.execute(it); }
     void operator()(list_paths& it) const noexcept { self.upkeep_.execute(it); }

@@ -18,6 +18,7 @@
 #include "dataplane/switch/pipeline/fast_path.hpp"
 #include "dataplane/switch/pipeline/flow_installer.hpp"
 #include "dataplane/switch/pipeline/flow_meter.hpp"
+#include "dataplane/switch/pipeline/flow_review.hpp"
 #include "dataplane/switch/pipeline/flow_upkeep.hpp"
 #include "dataplane/switch/pipeline/offload_upkeep.hpp"
 #include "dataplane/switch/pipeline/wake_moderation.hpp"
@@ -88,14 +89,16 @@ private:
   rewriter_arms rewriters_{context_, tables_, flows_};
   ingress ingress_{context_, tables_, flows_, local_, control_, egress_, rewriters_};
   offloader offloader_{context_, tables_, flows_, tunnels_, link_};
-  slow_path slow_{context_, tables_, flows_, punts_, egress_, rewriters_, offloader_};
+  flow_ender ender_{context_, tables_, flows_, link_, egress_};
+  slow_path slow_{context_, tables_, flows_, punts_, egress_, rewriters_, offloader_, ender_};
   burst_reader reader_{context_, tables_, flows_, punts_, rewriters_, ingress_};
   burst_classifier classifier_{tables_};
-  fast_path fast_{context_, tables_, flows_, tunnels_, link_, rewriters_, reader_};
+  fast_path fast_{context_, tables_, flows_, tunnels_, link_, rewriters_, reader_, ender_};
   offload_upkeep offload_upkeep_{context_, tables_, flows_, link_, rewriters_, offloader_};
   flow_installer installer_{context_, tables_.paths(), flows_, punts_, slow_};
   flow_upkeep upkeep_{context_, tables_, flows_, punts_, slow_};
   flow_meter meter_{context_, flows_.table()};
+  flow_review review_{context_, flows_.lifetimes(), ender_};
   burst burst_;
 };
 

@@ -77,7 +77,7 @@ template <class Ip, class Send>
   const auto ip_bytes = ip.ip_bytes();
   const auto tcp_flags = ip.tcp_flags();
   const auto* path = flow.what == flow::kind::on_path ? &tables_.paths()[flow.path_slot] : nullptr;
-  if ((path == nullptr && flow.what != flow::kind::by_eid) || (tcp_flags & tcp_flag::syn) != 0 ||
+  if ((path == nullptr && flow.what != flow::kind::by_eid) || (tcp_flags & tcp_flag::syn) != 0 || flow.has_ended() ||
       !cache_.is_fresh(entry.flow))
     return false;
   const forwarding_query query{where, path != nullptr ? &path->program : nullptr, step,
@@ -208,7 +208,7 @@ template <class Ip>
 
 bool fast_path::passes_without_entry(const v4_port& port) const noexcept {
   return !context_.config.entries_by_eid && !tables_.awaits_rules() && port.kind == port_kind::attachment &&
-         context_.counted.flows_waiting.value() == 0;
+         context_.counted.flows_waiting.value() == 0 && !ender_.may_have_ended_passing_flows();
 }
 
 bool fast_path::forward_miss(const simple_arrival& in, classifier_answer answer) noexcept {
@@ -284,7 +284,7 @@ std::size_t fast_path::alike_from(const burst& packets, std::size_t from) const 
     const auto ip_bytes = ip.ip_bytes();
     if (flow.what != flow::kind::by_eid || flow.generations() != generations ||
         flow.routes[static_cast<std::size_t>(entry->step.way)] != way.route ||
-        (flow.tcp_state & flow::sent_rst) != 0 || // what is acknowledged after it has to be noted
+        (flow.tcp_state & (flow::sent_rst | flow::ended)) != 0 || // what is acknowledged after a RST has to be noted
         (ip.tcp_flags() & (tcp_flag::syn | tcp_flag::fin | tcp_flag::rst)) != 0 ||
         way.near.contains(ip.wire_destination()) || ip_bytes > way.mtu) [[unlikely]]
       break;

@@ -7,15 +7,16 @@
 // Threading: one thread, the lcore.
 
 #include "dataplane/switch/pipeline/burst_reader.hpp"
+#include "dataplane/switch/pipeline/flow_ender.hpp"
 
 namespace glocal::dataplane {
 
 class fast_path {
 public:
   fast_path(switch_context& context, const forwarding_tables& tables, flow_cache& flows, tunnel_table& tunnels,
-            link_layer& link, rewriter_arms& rewriters, const burst_reader& reader)
+            link_layer& link, rewriter_arms& rewriters, const burst_reader& reader, const flow_ender& ender)
       : context_{context}, tables_{tables}, ports_{tables.ports()}, cache_{flows}, flows_{flows.table()},
-        tunnels_{tunnels}, link_{link}, rewriters_{rewriters}, reader_{reader} {}
+        tunnels_{tunnels}, link_{link}, rewriters_{rewriters}, reader_{reader}, ender_{ender} {}
 
   /// Forwards the packets from number `from` on, as far as it can. @return the first that it can't, or their count.
   [[nodiscard]] std::size_t forward(const burst& packets, std::size_t from) noexcept {
@@ -96,6 +97,7 @@ private:
   link_layer& link_;
   rewriter_arms& rewriters_;
   const burst_reader& reader_;
+  const flow_ender& ender_;
   shared_way way_;
 };
 

@@ -181,7 +181,7 @@ flow_table::entry flow_cache::admit(const arrival& in, bool is_just_decided) noe
   const path_step step{identity.forward == context_.flow_of(in.parsed) ? direction::forward : direction::reverse, 0};
   flows_[index].tcp_state |= flow::one_way;
   // Where there is no room to tell, it goes on without an entry: its next packet comes here again.
-  if (step.way == direction::reverse || (identity.owner && is_just_decided) ||
+  if (step.way == direction::reverse || flows_[index].has_ended() || (identity.owner && is_just_decided) ||
       (context_.agent.has_room_to_spare() &&
        context_.agent.emit(flow_listed{identity.tenant, identity.forward, identity.path, roamed::entered}))) {
     lifetimes_.evict_for(0, 1, identity.origin, index);

@@ -191,7 +191,7 @@ std::optional<rule_outcome> forwarding_tables::classify(const arrival& in, class
   else if (answer.matched != no_rule)
     matched = rules->outcome(answer.matched);
   // What fits a rule for delivery fits a `possible_reply` rule, too.
-  if (!matched || matched->action == static_cast<std::uint32_t>(rule_action::decide))
+  if (!matched || is_services_own(matched->action))
     return matched;
   const auto for_delivery = classify_for_delivery(in);
   return for_delivery && for_delivery->priority > matched->priority ? for_delivery : matched;

@@ -46,6 +46,7 @@ struct validity {
   }
   bool operator()(const refuse&) const noexcept { return true; }
   bool operator()(const remove_flow& order) const noexcept { return order.tenant <= max_tenant; }
+  bool operator()(const end_flows& order) const noexcept { return order.which != nullptr; }
   bool operator()(const disown_flow& order) const noexcept { return order.tenant <= max_tenant; }
   bool operator()(const start_trace& order) const noexcept {
     return order.session.packets >= 1 && order.session.packets <= trace_session::max_packets &&

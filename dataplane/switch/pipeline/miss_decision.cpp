@@ -95,6 +95,7 @@ struct missed_packet {
     const bool may_begin = may_begin_connection(protocol, in.parsed.tcp_flags);
     switch (static_cast<rule_action>(rule.action)) {
     case rule_action::drop: return drop(drop_reason::policy_drop);
+    case rule_action::reject: return {.what = kind::reject, .reason = drop_reason::policy_drop};
     case rule_action::pass: return {.what = kind::pass};
     case rule_action::reply: return unless(flows.passing().has_passed(in, rule), packet_in_reason::reply_rule);
     case rule_action::possible_reply:

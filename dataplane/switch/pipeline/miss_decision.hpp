@@ -11,6 +11,8 @@ namespace glocal::dataplane {
 struct miss_verdict {
   enum class kind : std::uint8_t {
     drop,
+    /// The same, and its source is told.
+    reject,
     /// Hold it and ask the agent.
     punt,
     /// Its NSH header names its path and step.

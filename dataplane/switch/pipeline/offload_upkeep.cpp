@@ -31,7 +31,7 @@ void offload_upkeep::prepare_for(const command& order) noexcept {
     if (!may_review) // flows on paths stay where they are
       back_end_->revoke(std::nullopt);
     back_end_->end_inherited(context_.now_ns + to_ns(handover));
-  } else if (is_one_of<remove_flow>(order)) // nobody knows which inherited entries are that flow's
+  } else if (is_one_of<remove_flow, end_flows>(order)) // nobody knows which inherited entries are that flow's
     back_end_->end_inherited(0);
   else {
     if (is_one_of<set_mappings>(order) || (may_review && is_one_of<start_trace>(order)))

@@ -100,7 +100,8 @@ std::optional<offloader::sighting> offloader::read(const fast_packet& in) const 
 /// Whether the flow is worth entries now.
 bool offloader::is_ripe(std::uint32_t index, std::uint8_t protocol) const noexcept {
   const auto& flow = cache_.table()[index];
-  if ((flow.what != flow::kind::on_path && flow.what != flow::kind::by_eid) || !cache_.is_fresh(index))
+  if ((flow.what != flow::kind::on_path && flow.what != flow::kind::by_eid) || flow.has_ended() ||
+      !cache_.is_fresh(index))
     return false;
   if (protocol != ip_protocol::tcp)
     return flow.packets >= least_packets;

@@ -168,6 +168,7 @@ bool punt_path::raise(std::uint32_t hold, arrival& in, std::uint64_t rule_cookie
         news.tuple = context_.flow_of(in.parsed);
       news.spi = in.where.is_path() ? in.where.spi() : 0;
       news.si = in.where.is_path() ? in.where.si() : std::uint8_t{0};
+      news.is_midstream = in.parsed.tuple.protocol == ip_protocol::tcp && (in.parsed.tcp_flags & tcp_flag::syn) == 0;
       news.rule_cookie = rule_cookie;
       news.hold = id;
       news.received_ns = in.received_ns;

@@ -78,6 +78,10 @@ struct simulated_packet {
     trace.hit(in.frame, flow, entry.step, path != nullptr ? path->id : 0);
     if (flow.what == flow::kind::refused)
       return cache.table().about(entry.flow).refusal;
+    if (flow.has_ended() && !may_begin_connection(in.parsed.tuple.protocol, in.parsed.tcp_flags))
+      return drop_reason::flow_ended;
+    if (flow.has_ended())
+      return miss();
     if (flow.what != flow::kind::pending)
       return forward(path, entry.step);
     trace.held(in.frame);
@@ -91,7 +95,8 @@ struct simulated_packet {
       trace.classified(in.frame, in.parsed, verdict.matched);
     switch (verdict.what) {
       using enum miss_verdict::kind;
-    case drop: return verdict.reason;
+    case drop:
+    case reject: return verdict.reason;
     case punt: trace.asked(in.frame, verdict.question, no_hold); return {};
     case join_path: return follow_tag();
     case admit: {

@@ -51,9 +51,11 @@ bool slow_path::follow_entry(arrival& in, flow_table::entry entry) noexcept {
     context_.drop(in.frame, flows_.about(entry.flow).refusal);
   else {
     in.is_reply = step.way == direction::reverse;
-    cache_.lifetimes().touch(entry.flow, in.parsed.ip_total_length, in.parsed.tcp_flags, step.way);
     const forwarding_query query{in.where, path != nullptr ? &path->program : nullptr, step,
                                  flow.routes[static_cast<std::size_t>(step.way)]};
+    if (flow.has_ended()) [[unlikely]]
+      return ender_.answer(in, entry.flow, query);
+    cache_.lifetimes().touch(entry.flow, in.parsed.ip_total_length, in.parsed.tcp_flags, step.way);
     if (path != nullptr && !egress_.leaves_to_twin(in, query))
       cache_.count_on_path(entry, in.where, in.parsed.ip_total_length);
     rewriters_.note(in, entry.flow, query);
@@ -85,8 +87,11 @@ void slow_path::miss(arrival& in, classifier_answer answer) noexcept {
     if (verdict.is_classified)
       context_.trace.classified(in.frame, in.parsed, verdict.matched);
   }
+  if (verdict.reason != drop_reason::spoofed_source && answers_ended_flow(in)) [[unlikely]]
+    return;
   switch (verdict.what) {
     using enum miss_verdict::kind;
+  case reject: return ender_.reject(in);
   case drop:
     if (verdict.reason == drop_reason::spoofed_source && in.where.is_port() && !in.parsed.is_icmp_error)
       punts_.tell_of_visitor(*tables_.ports().find(in.where.port()), in.parsed.tuple.source);
@@ -100,6 +105,15 @@ void slow_path::miss(arrival& in, classifier_answer answer) noexcept {
   case pass_with_entry: return this->pass(in, true, verdict.matched);
   case pass_alone: in.counts_as_matched = verdict.counts_as_matched; return this->pass(in, false, std::nullopt);
   }
+}
+
+/// Of a flow of no service, which loses its entries when the rules change.
+bool slow_path::answers_ended_flow(arrival& in) noexcept {
+  const auto index = in.where.is_path() ? none : ender_.ended_flow_of(in);
+  if (index == none)
+    return false;
+  const auto way = flows_.about(index).forward == cache_.key_of(in).tuple ? direction::forward : direction::reverse;
+  return ender_.answer(in, index, {in.where, nullptr, {way, 0}, tables_.route_of(in)});
 }
 
 /// False when it may not come in here, or its connection is on no path here.
@@ -136,8 +150,13 @@ void slow_path::join_path(arrival& in) noexcept {
     return punts_.ask_agent(in, packet_in_reason::rewritten, 0);
   if (const auto flow = cache_.join(in, slot, step->way); !flow)
     context_.drop(in.frame, flow.error());
-  else {
+  else if (ender_.end_if_blocked(*flow); flows_[*flow].has_ended()) [[unlikely]] {
+    if (!ender_.answer(in, *flow, {in.where, &found.program, *step, tables_.route_of(in)}))
+      context_.drop(in.frame, drop_reason::flow_ended);
+  } else {
     in.is_reply = step->way == direction::reverse;
+    if (in.is_reply && flows_.about(*flow).path != path) [[unlikely]]
+      ender_.note_former_path(*flow, path);
     cache_.lifetimes().touch(*flow, in.parsed.ip_total_length, in.parsed.tcp_flags, step->way);
     if (in.frame.is_traced()) [[unlikely]]
       context_.trace.installed(in.frame, entry_kind::on_path);
@@ -165,6 +184,8 @@ void slow_path::pass(arrival& in, bool with_entry, const std::optional<rule_outc
 void slow_path::release(std::uint32_t hold, std::uint32_t flow) noexcept {
   const auto reason = left_without_entry(punts_.holds().subject(hold).reason);
   const auto& paths = tables_.paths();
+  if (flow != none && punts_.holds().subject(hold).reason == packet_in_reason::reply_rule)
+    ender_.end_if_blocked(flow);
   bool is_first = true;
   while (auto in = punts_.take(hold)) {
     const auto waited_ns = context_.now_ns - in->received_ns;

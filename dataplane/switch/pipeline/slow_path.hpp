@@ -5,6 +5,7 @@
 // It has no state: it joins the stages that have. Threading: one thread, the lcore.
 
 #include "dataplane/switch/pipeline/egress.hpp"
+#include "dataplane/switch/pipeline/flow_ender.hpp"
 #include "dataplane/switch/pipeline/offloader.hpp"
 
 namespace glocal::dataplane {
@@ -12,9 +13,9 @@ namespace glocal::dataplane {
 class slow_path {
 public:
   slow_path(switch_context& context, forwarding_tables& tables, flow_cache& flows, punt_path& punts, egress& out,
-            rewriter_arms& rewriters, offloader& offloads)
+            rewriter_arms& rewriters, offloader& offloads, flow_ender& ender)
       : context_{context}, tables_{tables}, cache_{flows}, flows_{flows.table()}, punts_{punts}, egress_{out},
-        rewriters_{rewriters}, offloader_{offloads} {}
+        rewriters_{rewriters}, offloader_{offloads}, ender_{ender} {}
 
   /// @param entry what the table has for it. @param answer what the classifier has said of it, if it was asked.
   void process(arrival& in, flow_table::entry entry, classifier_answer answer = {}) noexcept {
@@ -36,6 +37,7 @@ private:
   [[nodiscard]] bool follow_entry(arrival& in, flow_table::entry entry) noexcept;
   void miss(arrival& in, classifier_answer answer = {}) noexcept;
   [[nodiscard]] bool admit(arrival& in, bool is_just_decided) noexcept;
+  [[nodiscard]] bool answers_ended_flow(arrival& in) noexcept;
   void join_path(arrival& in) noexcept;
   void pass(arrival& in, bool with_entry, const std::optional<rule_outcome>& despite) noexcept;
 
@@ -47,6 +49,7 @@ private:
   egress& egress_;
   rewriter_arms& rewriters_;
   offloader& offloader_;
+  flow_ender& ender_;
 };
 
 } // namespace glocal::dataplane

@@ -32,6 +32,8 @@ struct alignas(64) flow {
   static constexpr std::uint8_t sent_rst = 16;
   /// An end that sends by this edge may send by others too, so this edge may see one direction only.
   static constexpr std::uint8_t one_way = 32;
+  /// Of any protocol: the flow was ended, and only stays to stop its packets (pipeline/flow_ender.hpp).
+  static constexpr std::uint8_t ended = 64;
   /// So many replies are no answers to a flood of SYNs.
   static constexpr std::uint64_t replies_of_established = 16;
 
@@ -58,6 +60,7 @@ struct alignas(64) flow {
   [[nodiscard]] static constexpr std::uint64_t generations_of(std::uint32_t eids, std::uint32_t rules) noexcept {
     return std::uint64_t{rules} << 32 | eids;
   }
+  [[nodiscard]] bool has_ended() const noexcept { return (tcp_state & ended) != 0; }
   /// A RST after which both ends go on was a stray or forged one, which its receiver has ignored (RFC 7857
   /// section 2.2).
   [[nodiscard]] bool is_closed() const noexcept {

@@ -56,6 +56,7 @@ def test_a_provider_on_the_last_release_is_upgraded_under_traffic(report, tmp_pa
         for node in file.names("mano"):  # 0.2.0 takes the secret only from a file
             radius = file.node(node)["radius"]
             radius["secret_file"] = lab.write("radius.secret", radius.pop("secret"), 0o600)
+        file.remove("services", "suspension")  # and has no actions
         lab.up(file)
         day = Day(lab, report)
         comes, change, goes = plan(["laptop", "block a site by a service", "laptop"])

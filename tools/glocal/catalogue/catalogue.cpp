@@ -315,6 +315,8 @@ int catalogue_list(const catalogue_options& options) {
         else
           for (const auto& optional : branch)
             chain += (chain.empty() ? "[" : " > [") + cell(optional) + "]";
+      if (chain.empty())
+        chain = "(" + cell(at(row, {"action"})) + ")";
       const auto& policy = at(row, {"policy"});
       out.add({cell(at(row, {"name"})), cell(at(row, {"version"})), cell(at(row, {"tenant"})),
                cell(at(row, {"priority"})), chain, cell(policy.is_object() ? at(policy, {"name"}) : policy)});

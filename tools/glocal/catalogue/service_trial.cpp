@@ -42,9 +42,10 @@ loaded_file load_for_trial(const std::string& file) {
   node::read_descriptors(*tree, report, out);
   node::load_scripts(*tree, report, out.services, node::scripts_beside(file));
   for (std::size_t i = 0; i < out.services.size() && report.empty(); ++i)
-    if (const auto& each = out.services[i];
-        each.matches.empty() || each.chain.empty() || each.chain.size() > node::max_chain_classes)
-      report.error({"services", i}, "a service needs a match, and a chain of 1 to " +
+    if (const auto& each = out.services[i]; each.matches.empty() ||
+                                            each.chain.empty() == (each.action == model::service_action::chain) ||
+                                            each.chain.size() > node::max_chain_classes)
+      report.error({"services", i}, "a service needs a match, and either an action or a chain of 1 to " +
                                         std::to_string(node::max_chain_classes) + " classes");
   if (!report.empty())
     return unexpected{report.take()};

@@ -6,6 +6,8 @@
 #include "tools/glocal/answers.hpp"
 #include "tools/glocal/store/store.hpp"
 
+#include <chrono>
+
 namespace glocal::cli {
 
 struct set_options {
@@ -31,12 +33,19 @@ int set_export(const set_options& options);
 /// @param wanted an address, a prefix or a label.
 int set_find(const set_options& options, const std::string& wanted);
 int subscriber_show(const set_options& options, const std::string& wanted);
+/// Who held the address, or what the label held, at that time.
+int subscriber_history(const set_options& options, const std::string& wanted, const std::string& time);
+int subscriber_disconnect(const set_options& options, const std::string& wanted, std::uint32_t tenant);
 
 /// The cluster's nodes, if the store answers within some seconds; else the reason is printed. A command may then wait
 /// for its whole timeout, as a large set takes minutes.
 [[nodiscard]] std::optional<store_nodes> reach_sets(const set_options& options, int& code);
 /// `GET sets/find` for an address, a prefix or a label.
 [[nodiscard]] store_nodes::reply find_members(store_nodes& nodes, const std::string& wanted);
+/// `GET subscribers/holders` for the same, at that time.
+[[nodiscard]] store_nodes::reply find_holders(store_nodes& nodes, const std::string& wanted,
+                                              std::chrono::system_clock::time_point at);
+[[nodiscard]] std::string holders_table(const nlohmann::json& found);
 [[nodiscard]] std::string members_table(const nlohmann::json& found);
 /// What each edge says of its sets. Other nodes are left out.
 [[nodiscard]] std::vector<answer> ask_edges_for_sets(const node::cluster_state& state);

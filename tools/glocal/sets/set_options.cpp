@@ -67,7 +67,7 @@ void add_set_commands(CLI::App& app, int& result) {
   set->require_subcommand(1);
 
   auto* sub = maker.add_sending(
-      *set, "load", "Replace all members of a set by those of a file, as one step",
+      *set, "load", "Replace a set's members by those of a file, as one step; those from RADIUS stay",
       "  glocal set load kids kids.txt\n  glocal set load kids billing.csv --column ipv4 --column ipv6 --label-column "
       "customer\n"
       "  zcat acl1.gz | glocal set load acl -\n\n"
@@ -108,13 +108,28 @@ void add_set_commands(CLI::App& app, int& result) {
                   "  glocal set export kids > kids.txt", set_export);
   maker.add_named(*set, "delete", "Delete a set that no service names", "  glocal set delete kids", set_delete);
 
-  auto* subscriber =
-      command(app, "subscriber", "Show what applies to one subscriber", "  glocal subscriber show 10.1.0.7");
+  auto* subscriber = command(app, "subscriber", "Show what applies to one subscriber, or end its flows",
+                             "  glocal subscriber show 10.1.0.7");
   subscriber->require_subcommand(1);
-  sub = maker.add(*subscriber, "show", "Show a subscriber's sets, services, instances and flows",
-                  "  glocal subscriber show 10.1.0.7\n  glocal subscriber show alice",
-                  [wanted](const set_options& given) { return subscriber_show(given, *wanted); });
+  const auto time = std::make_shared<std::optional<std::string>>();
+  sub = maker.add(*subscriber, "show", "Show a subscriber's addresses, sets, services, instances and flows",
+                  "  glocal subscriber show 10.1.0.7\n  glocal subscriber show alice\n"
+                  "  glocal subscriber show 10.1.0.7 --at 2027-01-08T14:30:00Z",
+                  [wanted, time](const set_options& given) {
+                    return *time ? subscriber_history(given, *wanted, **time) : subscriber_show(given, *wanted);
+                  });
   sub->add_option("ADDRESS|LABEL", *wanted, "an address, a prefix or a label")->required();
+  sub->add_option("--at", *time, "who held the address then, or what the label held; local time unless it has a zone")
+      ->option_text("TIME");
+  add_format(sub, options.how.format);
+  const auto tenant = std::make_shared<std::uint32_t>(0);
+  sub =
+      maker.add(*subscriber, "disconnect", "End all flows of a subscriber; TCP connections are reset",
+                "  glocal subscriber disconnect alice\n  glocal subscriber disconnect 10.1.0.7\n\n"
+                "It may begin new ones. To stop those too, add it to a set whose service has 'action: reject'.",
+                [wanted, tenant](const set_options& given) { return subscriber_disconnect(given, *wanted, *tenant); });
+  sub->add_option("ADDRESS|LABEL", *wanted, "an address, a prefix or a label")->required();
+  sub->add_option("--tenant", *tenant, "whose addresses they are")->capture_default_str();
   add_format(sub, options.how.format);
 }
 

@@ -1,8 +1,9 @@
-// subscriber show: the sets, services, instances and flows of one address or label.
+// subscriber show and disconnect: the sets, services, instances and flows of one address or label.
 
 #include "base/net.hpp"
 #include "tools/glocal/cells.hpp"
 #include "tools/glocal/cluster/clusters.hpp"
+#include "tools/glocal/flows/flow_ending.hpp"
 #include "tools/glocal/flows/flow_search.hpp"
 #include "tools/glocal/flows/flow_table.hpp"
 #include "tools/glocal/flows/flows.hpp"
@@ -19,6 +20,8 @@ namespace {
 struct subscriber_facts {
   std::vector<ip_prefix> addresses;
   std::set<nlohmann::json> sets;
+  /// What gateways say of those addresses now.
+  nlohmann::json holders = nlohmann::json::array();
 
   /// Whether a match of a descriptor may take flows that the subscriber begins.
   [[nodiscard]] bool may_fit(const nlohmann::json& match) const {
@@ -44,6 +47,19 @@ expected<nlohmann::json, int> members_of_subscriber(store_nodes& nodes, const st
   if (const auto address = parse_prefix(wanted))
     facts.addresses.push_back(*address);
   const bool is_label = facts.addresses.empty();
+  const auto follow = [&](const nlohmann::json& member) {
+    if (const auto address = parse_prefix(cell(member));
+        address && is_label && !std::ranges::contains(facts.addresses, *address)) {
+      facts.addresses.push_back(*address);
+      questions.push_back(to_string(*address));
+    }
+  };
+  const auto held = find_holders(nodes, wanted, std::chrono::system_clock::time_point::max()); // clocks may differ
+  if (held.status != 200)
+    return unexpected{complain_of(held)};
+  facts.holders = at(held.body, {"holders"});
+  for (const auto& one : list(facts.holders))
+    follow(at(one, {"address"}));
   for (std::size_t i = 0; i < questions.size() && i <= most_followed; ++i) {
     const auto reply = find_members(nodes, questions[i]);
     if (reply.status != 200)
@@ -51,13 +67,27 @@ expected<nlohmann::json, int> members_of_subscriber(store_nodes& nodes, const st
     for (const auto& one : list(at(reply.body, {"members"}))) {
       all.insert(one);
       facts.sets.insert(at(one, {"set"}));
-      if (const auto address = parse_prefix(cell(at(one, {"member"}))); address && is_label && i == 0) {
-        facts.addresses.push_back(*address);
-        questions.push_back(to_string(*address));
-      }
+      if (i == 0)
+        follow(at(one, {"member"}));
     }
   }
+  if (facts.addresses.empty() && all.empty()) {
+    complain("'" + wanted + "' is no address, and no member or session has it as its label");
+    return unexpected{int{no_match}};
+  }
   return nlohmann::json(all);
+}
+
+/// @param tenant nothing: of all.
+listing flows_of_subscriber(const node::cluster_state& state, const subscriber_facts& facts,
+                            std::optional<std::uint32_t> tenant = {}) {
+  std::vector<std::string> sources;
+  std::ranges::transform(facts.addresses, std::back_inserter(sources), [](const auto& own) { return to_string(own); });
+  const auto has_flow = [&](const nlohmann::json& flow) {
+    return facts.has_flow(flow) && (!tenant || at(flow, {"tenant"}) == *tenant);
+  };
+  return sources.empty() ? listing{nlohmann::json::array()}
+                         : list_flows(state, query_list("sources", sources), has_flow);
 }
 
 nlohmann::json services_of_subscriber(const nlohmann::json& catalogue, const subscriber_facts& facts) {
@@ -111,24 +141,21 @@ int subscriber_show(const set_options& options, const std::string& wanted) {
   const auto found = members_of_subscriber(*nodes, wanted, facts);
   if (!found)
     return found.error();
-  if (facts.addresses.empty() && found->empty()) {
-    complain("'" + wanted + "' is no address, and no member has it as its label");
-    return no_match;
-  }
   const auto& state = nodes->state();
-  std::vector<std::string> sources;
-  std::ranges::transform(facts.addresses, std::back_inserter(sources), [](const auto& own) { return to_string(own); });
-  const auto has_flow = [&](const nlohmann::json& flow) { return facts.has_flow(flow); };
-  const auto flows =
-      sources.empty() ? listing{nlohmann::json::array()} : list_flows(state, query_list("sources", sources), has_flow);
+  const auto flows = flows_of_subscriber(state, facts);
   const auto paths = list_paths(state, [](const nlohmann::json&) { return true; });
   const auto services = services_of_subscriber(said_by_any(state, "catalogue"), facts);
   const auto instances = instances_of_flows(flows.records, paths.records, said_by_any(state, "instances"));
   if (options.how.format == output::json)
-    std::cout << dump({{"sets", *found}, {"services", services}, {"instances", instances}, {"flows", flows.records}},
+    std::cout << dump({{"holders", facts.holders},
+                       {"sets", *found},
+                       {"services", services},
+                       {"instances", instances},
+                       {"flows", flows.records}},
                       false);
   else {
-    std::cout << (found->empty() ? "It is in no set.\n" : members_table(*found)) << '\n'
+    std::cout << (facts.holders.empty() ? "" : holders_table(facts.holders) + '\n')
+              << (found->empty() ? "It is in no set.\n" : members_table(*found)) << '\n'
               << (services.empty()
                       ? "No service takes its flows.\n"
                       : table_of_fields({"SERVICE", "TENANT", "PRIORITY"}, services, {"name", "tenant", "priority"}))
@@ -140,6 +167,29 @@ int subscriber_show(const set_options& options, const std::string& wanted) {
     print_flows(flows.records, paths.records);
   }
   return worse(flows.code, paths.code);
+}
+
+int subscriber_disconnect(const set_options& options, const std::string& wanted, std::uint32_t tenant) {
+  int code = done;
+  auto nodes = reach_sets(options, code);
+  if (!nodes)
+    return code;
+  subscriber_facts facts;
+  if (const auto found = members_of_subscriber(*nodes, wanted, facts); !found)
+    return found.error();
+  // An address stands for all that its holder has.
+  if (parse_prefix(wanted) && !facts.holders.empty())
+    if (const auto label = facts.holders.back().value("label", ""); !label.empty() && !parse_prefix(label)) {
+      subscriber_facts all;
+      if (const auto found = members_of_subscriber(*nodes, label, all); !found)
+        return found.error();
+      facts.addresses.append_range(all.addresses);
+    }
+  nlohmann::json order{{"tenant", tenant}, {"prefixes", nlohmann::json::array()}};
+  for (const auto& address : facts.addresses)
+    order["prefixes"].push_back(to_string(address));
+  return end_flows_and_wait(
+      *nodes, {order}, [&] { return flows_of_subscriber(nodes->state(), facts, tenant); }, options.how.format);
 }
 
 } // namespace glocal::cli

@@ -5,7 +5,7 @@ import { Card, Chain, Find, isFound, Table, Toolbar, type ViewProps } from "../w
 import { Descriptor } from "./descriptor";
 
 export function classesOf(service: NonNullable<Tables["services"]>[number]): string[] {
-  return service.chain.flatMap((step) => (typeof step === "string" ? step : step.classes));
+  return (service.chain ?? []).flatMap((step) => (typeof step === "string" ? step : step.classes));
 }
 
 export function ServiceTable({ cluster, query, chosen }: ViewProps & { chosen?: string }) {
@@ -19,7 +19,7 @@ export function ServiceTable({ cluster, query, chosen }: ViewProps & { chosen?: 
         empty={cluster.tables.error ?? "There is no such service."}
         columns={[
           { title: "Service", cell: (row) => <Link to={serviceAddress(row.name)}>{row.name}</Link> },
-          { title: "Chain", cell: (row) => <Chain of={classesOf(row)} /> },
+          { title: "Chain", cell: (row) => <Chain of={row.chain ? classesOf(row) : [`(${row.action})`]} /> },
           { title: "Flows", isNumber: true, cell: (row) => count(traffic.get(row.name)?.flows) },
           { title: "Traffic", isNumber: true, cell: (row) => bitRate(traffic.get(row.name)?.bytes_per_s) },
           { title: "Delay", isNumber: true, cell: (row) => microseconds(traffic.get(row.name)?.latency_us) },

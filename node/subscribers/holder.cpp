@@ -1,0 +1,43 @@
+#include "node/subscribers/holder.hpp"
+
+namespace glocal::node {
+
+bool prevails(const claim& next, const holder& present) noexcept {
+  const auto &its = next.held, &known = present.held;
+  if (its.source == known.source)
+    return !its.is_open() || known.is_open() || next.confirmed >= known.until;
+  if (!known.is_open())
+    return its.is_open() ? next.confirmed >= known.until : its.since >= known.since && its.until >= known.until;
+  if (its.is_open()) // of two within the same second, the one that is told later
+    return its.since > known.since || (its.since == known.since && next.is_first);
+  // A Stop that does not say when its session began may be of any former one.
+  const bool has_length = its.until > its.since || (known.source == 0 && its.label == known.label);
+  return has_length && its.since > known.since && its.until >= present.confirmed;
+}
+
+holder holder_after(const std::optional<holder>& present, const claim& next) {
+  const auto before = present.value_or(holder{});
+  const bool is_same = before.held.source == next.held.source ||
+                       (present && before.held.source == 0 && before.held.label == next.held.label);
+  auto out = before;
+  out.held = next.held;
+  if (!next.held.is_open())
+    out.sets.clear();
+  else if (!next.guesses_sets || !is_same || !before.held.is_open())
+    out.sets = next.sets;
+  if (present && out == before)
+    return out;
+
+  out.confirmed = next.confirmed;
+  out.is_pending = true;
+  out.is_first |= !present;
+  out.left_sets.insert_range(before.sets);
+  std::erase_if(out.left_sets, [&](const auto& name) { return out.sets.contains(name); });
+  if (!before.held.label.empty() && !next.held.label.empty())
+    out.former_labels.insert(before.held.label);
+  out.former_labels.erase(next.held.label);
+  out.arrived = next.held.since + next.clock_offset;
+  return out;
+}
+
+} // namespace glocal::node

@@ -1,0 +1,89 @@
+#pragma once
+// Who holds an address, and the rule by which one holder follows another. The outcome does not depend on the order in
+// which gateways' reports come.
+//
+// Times are milliseconds since 1970, by the gateways' clocks. Threading: plain values and pure functions.
+
+#include "base/net.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include <chrono>
+#include <optional>
+#include <set>
+#include <string>
+
+namespace glocal::node {
+
+using unix_ms = std::int64_t;
+
+[[nodiscard]] inline unix_ms unix_now() {
+  return std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now()).time_since_epoch().count();
+}
+
+/// One subscriber's time with one address.
+struct tenure {
+  /// Names the gateway's session; 0: it is not known. `serial` tells apart those that have had the same name.
+  std::uint64_t source = 0;
+  unix_ms serial = 0;
+  std::string label{};
+  /// `until` is 0 while it lasts.
+  unix_ms since = 0, until = 0;
+
+  [[nodiscard]] bool is_open() const noexcept { return until == 0; }
+  [[nodiscard]] bool covers(unix_ms when) const noexcept { return since <= when && (is_open() || when < until); }
+  bool operator==(const tenure&) const = default;
+};
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(tenure, source, serial, label, since, until)
+
+/// All that one session knows of one of its addresses.
+struct claim {
+  ip_prefix address;
+  tenure held{};
+  /// When the session last named the address.
+  unix_ms confirmed = 0;
+  std::set<std::string> sets{};
+  /// The session has not said what its sets are, so those are only a default.
+  bool guesses_sets = false;
+  /// It has not claimed the address before; `held` is not what it has said last.
+  bool is_first = true, is_news = true;
+  /// How far this node's clock is ahead of the gateway's.
+  unix_ms clock_offset = 0;
+};
+
+/// The latest tenure of an address, also when that has ended.
+struct holder {
+  tenure held{};
+  unix_ms confirmed = 0;
+  /// Those that the gateway has put it in; empty once it has ended.
+  std::set<std::string> sets{};
+
+  /// The sets are yet to be made so. The other members say what else is left to do, and are empty afterwards.
+  bool is_pending = false;
+  std::set<std::string> left_sets{}, former_labels{};
+  /// It is the first that is known, so a label in the sets may name a former holder.
+  bool is_first = false;
+  /// By the node's clock: flows that began before are a former holder's.
+  unix_ms arrived = 0;
+
+  bool operator==(const holder&) const = default;
+};
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(holder, held, confirmed, sets, is_pending, left_sets, former_labels, is_first,
+                                   arrived)
+
+/// Whether the claim is of the latest tenure.
+[[nodiscard]] bool prevails(const claim& next, const holder& present) noexcept;
+/// The holder after a claim that prevails. It is `present` itself if nothing has changed.
+[[nodiscard]] holder holder_after(const std::optional<holder>& present, const claim& next);
+
+/// Nothing for a row that is not the JSON of such a value.
+template <class Value>
+[[nodiscard]] std::optional<Value> value_in(const std::string& row) {
+  try {
+    return nlohmann::json::parse(row).get<Value>();
+  } catch (const nlohmann::json::exception&) {
+    return std::nullopt;
+  }
+}
+
+} // namespace glocal::node

@@ -1,0 +1,59 @@
+#pragma once
+// Keeps one holder for each address that gateways report, and the sets in step with the holders.
+//
+// A change has three steps: the holder's row is written as pending, the sets are changed, and the row is written as
+// done. Whoever finds a pending row does the rest. So a change that is interrupted is completed when its request comes
+// again, and of two nodes that change one address, the last to finish has seen the other's row.
+//
+// Each call blocks, and throws set_error. Threading: thread-safe; calls of take() take turns.
+
+#include "node/sets/set_editor.hpp"
+#include "node/subscribers/holder_history.hpp"
+#include "node/subscribers/set_mirror.hpp"
+
+#include <span>
+
+namespace glocal::node {
+
+class holder_ledger {
+public:
+  struct surroundings {
+    /// The sets that services name only as destinations. Their labels name no subscriber.
+    std::function<std::set<std::string>()> destination_lists = [] { return std::set<std::string>{}; };
+    std::function<void(const std::string& set)> note_change = [](const std::string&) {};
+  };
+
+  /// REQUIRES: `editor` outlives the ledger.
+  holder_ledger(set_editor& editor, surroundings around) : editor_{editor}, around_{std::move(around)} {}
+
+  /// In their order. A new holder ends the flows that the address has had in `tenant`.
+  void take(std::span<const claim> claims, model::tenant_id tenant);
+  /// As set_editor::load(), but the members that gateways have put there stay. Cost: a scan of all holders.
+  set_position load(const std::string& name, members::member_list all);
+  /// Makes holders of the rows `session/PREFIX` of 0.2.0. Cost: a scan that finds nothing, once they are gone.
+  void migrate();
+
+  [[nodiscard]] const set_rows& rows() const noexcept { return editor_.rows(); }
+
+private:
+  struct holder_row {
+    std::optional<holder> value;
+    store::revision version = 0;
+    /// Sets that this call has put the address in.
+    std::set<std::string> entered{};
+  };
+  using holder_rows = std::map<ip_prefix, holder_row>;
+
+  /// Each of these returns the addresses whose rows another node has changed meanwhile, and has read them again.
+  [[nodiscard]] std::set<ip_prefix> write_claims(std::span<const claim> claims, holder_rows& holders) const;
+  [[nodiscard]] std::set<ip_prefix> write(const std::map<ip_prefix, holder>& next, holder_rows& holders) const;
+  [[nodiscard]] holder_rows read(const std::set<ip_prefix>& addresses) const;
+  void change_sets(holder_rows& holders, model::tenant_id tenant);
+
+  set_editor& editor_;
+  const surroundings around_;
+  std::mutex taking_;
+  set_mirror mirror_;
+};
+
+} // namespace glocal::node

@@ -1,0 +1,86 @@
+#include "tools/glocal/flows/flow_ending.hpp"
+
+#include "actors/model/flow_ending.hpp"
+#include "tools/glocal/cells.hpp"
+#include "tools/glocal/cluster/clusters.hpp"
+
+#include <format>
+#include <iostream>
+#include <map>
+#include <set>
+#include <thread>
+
+namespace glocal::cli {
+namespace {
+
+/// A flow that begins again has another version.
+std::set<nlohmann::json> flow_identities(const nlohmann::json& flows) {
+  std::set<nlohmann::json> out;
+  for (const auto& flow : flows)
+    out.insert(nlohmann::json::array({at(flow, {"tenant"}), at(flow, {"tuple"}), at(flow, {"version"})}));
+  return out;
+}
+
+} // namespace
+
+int end_flows_and_wait(store_nodes& nodes, const std::vector<nlohmann::json>& orders,
+                       const std::function<listing()>& find, output format) {
+  constexpr std::chrono::seconds longest_wait{10};
+  auto left = flow_identities(find().records);
+  const auto all = left.size();
+  for (const auto& order : orders)
+    if (const auto reply = nodes.call("/api/v1/flows/end", order.dump(), true); reply.status != 200)
+      return complain_of(reply);
+  for (const auto until = std::chrono::steady_clock::now() + longest_wait;
+       !left.empty() && std::chrono::steady_clock::now() < until;) {
+    std::this_thread::sleep_for(std::chrono::milliseconds{50});
+    if (const auto found = find(); found.code != unreachable)
+      std::erase_if(left, [now = flow_identities(found.records)](const auto& flow) { return !now.contains(flow); });
+  }
+  const auto ended = all - left.size();
+  if (format == output::json)
+    std::cout << dump({{"ended", ended}, {"left", left.size()}}, false);
+  else
+    std::cout << std::format("ended {} flow{}\n", ended, ended == 1 ? "" : "s");
+  if (left.empty())
+    return done;
+  complain(
+      std::format("the store has the order, and the edges of {} flows have not carried it out yet; see 'glocal status'",
+                  left.size()));
+  return partial;
+}
+
+int flow_end(const store_options& options, const std::string& text) {
+  if (text.empty()) {
+    complain("name the flows to end: all or part of a 5-tuple, as 'flow show' takes it");
+    return usage;
+  }
+  int code = done;
+  auto nodes = store_nodes::find(options, code);
+  if (!nodes)
+    return code;
+  const auto found = find_flows(nodes->state(), text);
+  if (found.code != done)
+    return found.code;
+  if (found.records.empty()) {
+    complain("no flow matches '" + text + "'");
+    return no_match;
+  }
+  std::vector<nlohmann::json> orders;
+  std::map<nlohmann::json, std::size_t> last_of_tenant;
+  for (const auto& flow : found.records) {
+    const auto& tenant = at(flow, {"tenant"});
+    if (!last_of_tenant.contains(tenant) ||
+        orders[last_of_tenant[tenant]]["tuples"].size() == model::flow_ending::most_items) {
+      last_of_tenant[tenant] = orders.size();
+      orders.push_back({{"tenant", tenant}, {"tuples", nlohmann::json::array()}});
+    }
+    orders[last_of_tenant[tenant]]["tuples"].push_back(at(flow, {"tuple"}));
+  }
+  bool is_first = true;
+  return end_flows_and_wait(
+      *nodes, orders, [&] { return std::exchange(is_first, false) ? found : find_flows(nodes->state(), text); },
+      options.format);
+}
+
+} // namespace glocal::cli

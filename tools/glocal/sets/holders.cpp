@@ -1,0 +1,100 @@
+// subscriber show --at: who held an address when, as the gateways have reported it.
+
+#include "base/net.hpp"
+#include "tools/glocal/cells.hpp"
+#include "tools/glocal/cluster/clusters.hpp"
+#include "tools/glocal/sets/set_commands.hpp"
+#include "tools/glocal/table.hpp"
+
+#include <ctime>
+#include <format>
+#include <iostream>
+#include <sstream>
+
+namespace glocal::cli {
+namespace {
+
+using wall_ms = std::chrono::sys_time<std::chrono::milliseconds>;
+
+template <class Time>
+std::optional<Time> read_time(const std::string& text, const std::string& form) {
+  std::istringstream in{text};
+  Time out;
+  return in >> std::chrono::parse(form, out) && in.peek() == EOF ? std::optional{out} : std::nullopt;
+}
+
+/// RFC 3339, where the seconds and the zone may be left out; or seconds since 1970.
+std::optional<wall_ms> time_in(std::string text) {
+  constexpr std::size_t date_bytes = 10, most_digits = 10;
+  if (const auto digits = text.substr(text.starts_with('@') ? 1 : 0);
+      digits.size() >= most_digits - 1 && digits.size() <= most_digits &&
+      digits.find_first_not_of("0123456789") == std::string::npos)
+    return wall_ms{std::chrono::seconds{std::stoll(digits)}};
+  if (text.size() > date_bytes && text[date_bytes] == ' ')
+    text[date_bytes] = 'T';
+  for (const std::string form : {"%FT%T", "%FT%R"}) {
+    for (const auto* zone : {"Z", "%Ez", "%z", " %Ez", " %z", " UTC"})
+      if (const auto read = read_time<wall_ms>(text, form + zone))
+        return read;
+    if (const auto local = read_time<wall_ms>(text, form)) { // mktime() knows $TZ, which <chrono> does not
+      const auto seconds = std::chrono::floor<std::chrono::seconds>(*local);
+      const std::time_t as_if_utc = seconds.time_since_epoch().count();
+      std::tm parts{};
+      ::gmtime_r(&as_if_utc, &parts);
+      parts.tm_isdst = -1;
+      return wall_ms{std::chrono::seconds{std::mktime(&parts)}} + (*local - seconds);
+    }
+  }
+  return std::nullopt;
+}
+
+std::string utc_text(wall_ms when) {
+  return std::format("{:%FT%TZ}", std::chrono::floor<std::chrono::seconds>(when));
+}
+
+} // namespace
+
+store_nodes::reply find_holders(store_nodes& nodes, const std::string& wanted,
+                                std::chrono::system_clock::time_point at) {
+  return nodes.call(std::format("/api/v1/subscribers/holders?{}={}&at={}", parse_prefix(wanted) ? "address" : "label",
+                                query_value(wanted),
+                                std::chrono::floor<std::chrono::milliseconds>(at).time_since_epoch().count()),
+                    std::nullopt, true);
+}
+
+std::string holders_table(const nlohmann::json& found) {
+  const auto time_of = [](const nlohmann::json& ms) {
+    return ms.is_number_integer() ? utc_text(wall_ms{std::chrono::milliseconds{ms.get<std::int64_t>()}}) : "-";
+  };
+  table out{{"ADDRESS", "HOLDER", "SINCE", "UNTIL"}};
+  for (const auto& one : list(found))
+    out.add({cell(at(one, {"address"})), cell(at(one, {"label"})), time_of(at(one, {"since_ms"})),
+             time_of(at(one, {"until_ms"}))});
+  return out.text();
+}
+
+int subscriber_history(const set_options& options, const std::string& wanted, const std::string& time) {
+  constexpr std::chrono::sys_days latest = std::chrono::year{2200} / 1 / 1;
+  const auto when = time_in(time);
+  if (!when || *when < wall_ms{} || *when > latest) {
+    complain("'" + time + "' is not a time; write 2027-01-08T14:30:00Z, '2027-01-08 15:30' or seconds since 1970");
+    return usage;
+  }
+  int code = done;
+  auto nodes = reach_sets(options, code);
+  if (!nodes)
+    return code;
+  const auto reply = find_holders(*nodes, wanted, *when);
+  if (reply.status != 200)
+    return complain_of(reply);
+  const auto& holders = at(reply.body, {"holders"});
+  if (options.how.format == output::json)
+    std::cout << dump(reply.body, false);
+  else if (!holders.empty())
+    std::cout << holders_table(holders);
+  if (holders.empty())
+    complain(std::format("no gateway has reported a session of '{}' that lasted at {}", wanted, utc_text(*when)));
+  return holders.empty() ? no_match : done;
+}
+
+} // namespace glocal::cli
