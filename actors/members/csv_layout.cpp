@@ -45,9 +45,12 @@ expected<csv_layout, std::string> csv_layout::of(const csv_columns& wanted, cons
   csv_layout out;
   out.width_ = first_row.size();
   out.is_libreqos_ = are_libreqos_headings(first_row);
+  const auto if_there = [&](const char* name) { return std::ranges::any_of(first_row, is_heading(name)) ? name : ""; };
   if (wanted.members.empty())
-    return out.is_libreqos_ ? of({{"IPv4", "IPv6"}, "Circuit ID"}, first_row)
-                            : unexpected{std::string{"these are not the headings of ShapedDevices.csv"}};
+    return out.is_libreqos_
+               ? of({{"IPv4", "IPv6"}, "Circuit ID", if_there("Download Max Mbps"), if_there("Upload Max Mbps")},
+                    first_row)
+               : unexpected{std::string{"these are not the headings of ShapedDevices.csv"}};
   for (const auto& column : wanted.members) {
     const auto place = out.place_of(column, first_row);
     if (!place)
@@ -59,6 +62,15 @@ expected<csv_layout, std::string> csv_layout::of(const csv_columns& wanted, cons
     if (!place)
       return unexpected{place.error()};
     out.label_ = *place;
+  }
+  for (const auto& [column, into] : {std::pair{&wanted.down, &out.down_}, {&wanted.up, &out.up_}}) {
+    if (column->empty())
+      continue;
+    const auto place = out.place_of(*column, first_row);
+    if (!place)
+      return unexpected{place.error()};
+    const auto heading = cell_at(first_row, *place);
+    *into = rate_column{*place, may_be_heading(heading) ? unit_in_heading(heading) : 0};
   }
   out.has_header_ = out.is_by_name_ || std::ranges::all_of(out.members_, [&](std::size_t place) {
                       return may_be_heading(cell_at(first_row, place));
@@ -77,7 +89,22 @@ bool csv_layout::is_data(const cell_list& row) const {
   return !begins_with_member && (has_member(row) || row.size() == width_);
 }
 
+rate_plan csv_layout::plan_in(const cell_list& row) const {
+  const auto rate_in = [&](const std::optional<rate_column>& column) -> std::uint32_t {
+    if (!column)
+      return 0;
+    if (column->place >= row.size())
+      throw line_problem{"the row ends before " + column_name(column->place) + ", which has a rate"};
+    const auto read = parse_rate(row[column->place], column->unit_kbps);
+    if (!read)
+      throw line_problem{column_name(column->place) + ": " + read.error()};
+    return *read;
+  };
+  return {rate_in(down_), rate_in(up_)};
+}
+
 void csv_layout::each_member(const cell_list& row, const member_sink& take) const {
+  const member_sink with_rates = [&](const member& one) { with_plan(plan_in(row), take)(one); };
   if (has_header_ && row.size() > width_)
     check_not_shifted(row);
   bool has_any = false;
@@ -88,7 +115,9 @@ void csv_layout::each_member(const cell_list& row, const member_sink& take) cons
     if (has_any && cell.starts_with("255.") && parse_ip(cell).transform(is_usual_netmask).value_or(false))
       throw line_problem{column_name(place) + ": " + in_quotes(cell) +
                          " is a netmask; put it in the cell of its address"};
-    if (const auto read = each_member_of_cell(cell, label_ ? cell_at(row, *label_) : std::string_view{}, take); !read)
+    if (const auto read = each_member_of_cell(cell, label_ ? cell_at(row, *label_) : std::string_view{},
+                                              down_ || up_ ? with_rates : take);
+        !read)
       throw line_problem{column_name(place) + ": " + read.error()};
     has_any = true;
   }

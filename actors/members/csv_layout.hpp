@@ -1,6 +1,7 @@
 #pragma once
-// Which cells of a CSV file have members and labels, as its first row and the user say. The headings of LibreQoS's
-// ShapedDevices.csv are known: there a line that begins with `#` is a comment, and a device may have no address.
+// Which cells of a CSV file have members, labels and rates, as its first row and the user say. The headings of
+// LibreQoS's ShapedDevices.csv are known: there a line that begins with `#` is a comment, and a device may have no
+// address.
 //
 // Threading: a plain value.
 
@@ -28,13 +29,21 @@ public:
   void each_member(const cell_list& row, const member_sink& take) const;
 
 private:
+  struct rate_column {
+    std::size_t place = 0;
+    /// What its heading says; else 0.
+    double unit_kbps = 0;
+  };
+
   csv_layout() = default;
 
   expected<std::size_t, std::string> place_of(std::string_view column, const cell_list& first_row);
+  [[nodiscard]] rate_plan plan_in(const cell_list& row) const;
   void check_not_shifted(const cell_list& row) const;
 
   std::vector<std::size_t> members_;
   std::optional<std::size_t> label_;
+  std::optional<rate_column> down_, up_;
   /// Of the first row.
   std::size_t width_ = 0;
   bool has_header_ = false, is_by_name_ = false, is_libreqos_ = false;

@@ -42,7 +42,9 @@ TEST_CASE("ShapedDevices.csv loads by its circuits, whether its columns are name
                     "#8,Gone,3,Roof,north,,10.0.0.3,,1,1,50,10,\n"
                     "9,By PPPoE,4,Roof,north,jo@example.net,,,1,1,50,10,\n"
                     "#End\n";
-  CHECK(read_as_list(text, columns) == "10.0.0.1\t7\n10.0.1.0/29\t7\n2001:db8::/56\t7\n2001:db8:1::/56\t7\n");
+  const std::string rest = columns.members.empty() ? "\t7\tdown=2500k up=1M\n" : "\t7\n";
+  CHECK(read_as_list(text, columns) ==
+        "10.0.0.1" + rest + "10.0.1.0/29" + rest + "2001:db8::/56" + rest + "2001:db8:1::/56" + rest);
 }
 
 TEST_CASE("what is ambiguous or wrong in CSV is refused with its line and its cause") {

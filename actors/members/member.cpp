@@ -2,11 +2,13 @@
 
 #include "actors/members/line_label.hpp"
 #include "actors/members/member_errors.hpp"
+#include "base/bytes.hpp"
 #include "base/escape.hpp"
 #include "dataplane/classify/member_table.hpp"
 #include "dataplane/classify/text/rule_text.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 
 namespace glocal::members {
@@ -86,13 +88,19 @@ std::string text_of(std::string_view key) {
 
 void append(std::string& to, record one) {
   to += one.key;
-  to += static_cast<char>(one.label.size());
+  to += static_cast<char>(one.bytes() - one.key.size() - 1);
+  if (one.plan.has_limit()) {
+    std::array<std::byte, plan_bytes> plan{};
+    store_be32(&plan[1], one.plan.down_kbps);
+    store_be32(&plan[5], one.plan.up_kbps);
+    to.append(reinterpret_cast<const char*>(plan.data()), plan.size());
+  }
   to += one.label;
 }
 
 void append_change(std::string& to, char operation, record one) {
   to += operation;
-  append(to, {one.key, operation == addition ? one.label : std::string_view{}});
+  append(to, operation == addition ? one : record{one.key, {}});
 }
 
 std::optional<record> take_record(std::string_view& from) noexcept {
@@ -101,8 +109,13 @@ std::optional<record> take_record(std::string_view& from) noexcept {
   const auto key_bytes = from[0] == v4_kind ? v4_key_bytes : from[0] == v6_kind ? v6_key_bytes : 2 + byte_at(from, 1);
   if (from.size() <= key_bytes || from.size() <= key_bytes + byte_at(from, key_bytes))
     return {};
-  const record out{{from.data(), key_bytes}, {from.data() + key_bytes + 1, byte_at(from, key_bytes)}};
+  record out{{from.data(), key_bytes}, {from.data() + key_bytes + 1, byte_at(from, key_bytes)}};
   from.remove_prefix(key_bytes + 1 + out.label.size());
+  if (out.label.size() >= plan_bytes && out.label[0] == 0) [[unlikely]] {
+    const auto* plan = reinterpret_cast<const std::byte*>(out.label.data());
+    out.plan = {load_be32(plan + 1), load_be32(plan + 5)};
+    out.label.remove_prefix(plan_bytes);
+  }
   return out;
 }
 
@@ -167,6 +180,8 @@ void append_line(std::string& to, record one) {
     else
       to += one.label;
   }
+  if (one.plan.has_limit() || one.label.contains("down=")) // which would be taken for its plan
+    to.append(1, '\t').append(plan_text(one.plan));
   to += '\n';
 }
 

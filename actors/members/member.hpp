@@ -1,7 +1,8 @@
 #pragma once
 // A member of a set in its three forms: a match, a line of text, and a record as the store and memory hold it.
 //
-//   record   key, the label's length (1 byte), the label
+//   record   key, the length of the rest (1 byte), the plan if it has one, the label
+//   plan     0, then kbit/s down and up (4 bytes each, big-endian); no label begins with 0
 //   key      4, an IPv4 address, its prefix length | 6, an IPv6 address, its prefix length
 //            | 'm', the length of a match's text (1 byte), the text as rule_text.hpp writes it
 //   change   '+' or '-', a record
@@ -9,6 +10,7 @@
 // Keys compare as bytes, so addresses are in their numerical order, a prefix before what it contains.
 // Threading: pure functions.
 
+#include "actors/members/rate_plan.hpp"
 #include "base/expected.hpp"
 #include "dataplane/classify/rule.hpp"
 
@@ -20,17 +22,25 @@ namespace glocal::members {
 
 /// Each flow's row in the store carries the label.
 inline constexpr std::size_t max_label_bytes = 128;
+inline constexpr std::size_t plan_bytes = 9;
 inline constexpr char addition = '+', removal = '-';
 
 /// A view of bytes that are elsewhere.
 struct record {
   std::string_view key, label;
+  rate_plan plan{};
+
+  /// As append() writes it.
+  [[nodiscard]] std::size_t bytes() const noexcept {
+    return key.size() + 1 + (plan.has_limit() ? plan_bytes : 0) + label.size();
+  }
 };
 
 struct member {
   std::string key, label;
+  rate_plan plan{};
 
-  [[nodiscard]] record view() const noexcept { return {key, label}; }
+  [[nodiscard]] record view() const noexcept { return {key, label, plan}; }
   bool operator==(const member&) const = default;
 };
 
@@ -52,7 +62,7 @@ void append_change(std::string& to, char operation, record one);
 [[nodiscard]] expected<member, std::string> parse_member(std::string_view text, std::string_view label);
 /// `MEMBER [LABEL]`, or a line of ClassBench. Nothing for a blank line or a comment. @error as above.
 [[nodiscard]] expected<std::optional<member>, std::string> parse_line(std::string_view line);
-/// Appends the line that parse_line() reads back, with its end.
+/// Appends the line that each_member_of_line() reads back, with its end.
 void append_line(std::string& to, record one);
 
 /// Without blanks around it.

@@ -25,6 +25,8 @@ struct csv_columns {
   std::vector<std::string> members{};
   /// Empty: there are no labels.
   std::string label{};
+  /// Of the rates of a plan. Empty: no limit.
+  std::string down{}, up{};
 };
 
 /// Gives each member and its line to `take`, while that says true. @return the first bad line; none is read after it.

@@ -44,7 +44,19 @@ unexpected<std::string> runs_on(std::string_view text, std::size_t taken) {
 
 } // namespace
 
-expected<void, std::string> each_member_of_line(std::string_view line, const member_sink& take) {
+member_sink with_plan(rate_plan plan, const member_sink& take) {
+  return [plan, &take](member one) {
+    one.plan = plan;
+    take(one);
+  };
+}
+
+expected<void, std::string> each_member_of_line(std::string_view line, const member_sink& sink) {
+  const auto plan = take_plan(line);
+  if (!plan)
+    return unexpected{plan.error()};
+  const auto planned = plan->has_limit() ? with_plan(*plan, sink) : member_sink{};
+  const auto& take = planned ? planned : sink;
   auto plain = parse_line(line);
   if (plain) {
     if (*plain)

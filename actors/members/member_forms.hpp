@@ -12,8 +12,11 @@ namespace glocal::members {
 
 using member_sink = std::function<void(const member&)>;
 
-/// A line of a list: what parse_line() reads, or one of the forms of addresses and its label. @error what is wrong or
-/// ambiguous, for the user.
+/// Gives members the plan on their way. REQUIRES: `take` outlives the result.
+[[nodiscard]] member_sink with_plan(rate_plan plan, const member_sink& take);
+
+/// A line of a list: what parse_line() reads, or one of the forms of addresses and its label; then any plan. @error
+/// what is wrong or ambiguous, for the user.
 [[nodiscard]] expected<void, std::string> each_member_of_line(std::string_view line, const member_sink& take);
 
 /// A cell of CSV or a command's argument: a match, or forms of addresses with commas, semicolons, bars, blanks or line

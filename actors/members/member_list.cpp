@@ -33,7 +33,7 @@ run_place place_in(std::string_view run, std::string_view key) noexcept {
 void member_list::count(record one, std::ptrdiff_t step) noexcept {
   const auto by = static_cast<std::size_t>(step);
   size_ += by;
-  bytes_ += by * (one.key.size() + 1 + one.label.size());
+  bytes_ += by * one.bytes();
   labelled_ += one.label.empty() ? 0 : by;
   if (const auto address = address_of(one.key))
     by_length_[address->address.is_v4() ? 0 : 1][address->length] += by;

@@ -15,8 +15,8 @@ namespace glocal::members {
 
 class member_list {
 public:
-  /// Adds the member, or replaces its label. @return whether it is new. REQUIRES: its key is one, and it is no view of
-  /// this list. Cost: O(log size); O(1) in ascending order.
+  /// Adds the member, or replaces its label and plan. @return whether it is new. REQUIRES: its key is one, and it is no
+  /// view of this list. Cost: O(log size); O(1) in ascending order.
   bool put(record one);
   /// @return whether it was there.
   bool erase(std::string_view key);

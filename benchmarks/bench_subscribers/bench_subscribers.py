@@ -23,8 +23,8 @@ COLUMNS = "{members:>12}{load_s:>8}{edge_mib:>10}{store_mib:>11}{packets_per_s:>
           "{change_ms:>11}{flows_per_s:>9}"
 
 
-def lines(numbers: range, labelled: bool = True) -> str:
-    return "".join(socket.inet_ntoa((FIRST + 2 * at).to_bytes(4, "big")) + (f" s{at}\n" if labelled else "\n") for at in numbers)
+def lines(numbers: range, labelled: bool = True, first: int = 0) -> str:
+    return "".join(socket.inet_ntoa((FIRST + first + 2 * at).to_bytes(4, "big")) + (f" s{at}\n" if labelled else "\n") for at in numbers)
 
 
 def change_and_wait(lab: Lab, change: dict[str, str]) -> None:

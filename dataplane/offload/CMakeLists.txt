@@ -9,7 +9,7 @@ add_custom_command(OUTPUT ${bytes} BYPRODUCTS ${object}
   COMMAND ${GLOCAL_CLANG} -target bpf -std=gnu23 -O2 -g -Wall -Wextra -Werror -fno-strict-aliasing -ffile-prefix-map=${CMAKE_SOURCE_DIR}=.
           -I. -idirafter /usr/include/${CMAKE_LIBRARY_ARCHITECTURE} -c dataplane/offload/tc/tc_program.bpf.c -o ${object}
   COMMAND ${CMAKE_COMMAND} -DFROM=${object} -DTO=${bytes} -P cmake/embed_bytes.cmake
-  DEPENDS tc/tc_program.bpf.c tc/tc_maps.h ${CMAKE_SOURCE_DIR}/cmake/embed_bytes.cmake
+  DEPENDS tc/tc_program.bpf.c tc/tc_maps.h ../southbound/subscriber_meter.h ${CMAKE_SOURCE_DIR}/cmake/embed_bytes.cmake
   WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 add_custom_target(glocal_tc_program DEPENDS ${bytes})
 

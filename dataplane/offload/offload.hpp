@@ -63,6 +63,8 @@ struct offload_action {
   std::optional<std::uint16_t> hop{};
   /// As of the match, and put on.
   std::uint16_t path_vlan = 0;
+  /// Indices of the meters that its packets have to pass (subscriber_meter.h), by direction; 0: none.
+  std::array<std::uint32_t, 2> meters{};
 
   bool operator==(const offload_action&) const = default;
 };
@@ -80,6 +82,8 @@ struct offload_entry {
 /// As they would be on a wire: a frame that is yet to be segmented counts as its segments.
 struct offload_counts {
   std::uint64_t packets = 0, ip_bytes = 0;
+  /// Packets that a meter has dropped. They are not among the others.
+  std::uint64_t policed = 0;
 };
 
 /// What one kind of offload can do, and another can't.
@@ -92,6 +96,8 @@ struct offload_traits {
   /// Outer headers may be IPv6. The edge then sends no UDP checksum there: the segments of a whole frame would all get
   /// the same one.
   bool takes_ipv6_underlay = false;
+  /// Actions may name meters. Otherwise the lcore keeps what a plan limits, and counts the rest by read().
+  bool takes_meters = false;
 };
 
 class offload {

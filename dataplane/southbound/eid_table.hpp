@@ -60,7 +60,7 @@ struct eid_route {
   bool is_behind_router = false;
   /// Of shared ones: its port here, also when its traffic goes elsewhere.
   port_id attached = no_port;
-  /// Only in an eid_coverage.
+  /// Only in an eid_coverage, and in set_meters.
   std::uint32_t mark = 0;
   /// The locators that flows are spread over, where there are several; this route is a copy of the first.
   std::shared_ptr<const std::vector<locator_choice>> choices{};

@@ -26,6 +26,7 @@
 #include "dataplane/southbound/eid_table.hpp"
 #include "dataplane/southbound/path_program.hpp"
 #include "dataplane/southbound/port_config.hpp"
+#include "dataplane/southbound/subscriber_meter.h"
 #include "dataplane/southbound/trace_record.hpp"
 #include "dataplane/wire/drop_reason.hpp"
 
@@ -142,6 +143,14 @@ struct set_known_rlocs {
   /// A site's stands once more under each other tenant that it may send for; under 0 it is `unknown` unless it may for
   /// that.
   std::shared_ptr<const eid_table> table;
+};
+
+/// The subscribers at this edge's attachments, whose packets are counted and policed. Replaces the former ones.
+struct set_meters {
+  /// Each route's `mark` is an index of `meters`, and not 0. Null: there are none.
+  std::shared_ptr<const eid_table> addresses;
+  /// Always the same. They outlive the switch, and are those of its offload if that takes meters.
+  std::span<subscriber_meter> meters{};
 };
 
 /// What packets to and from our other edges carry from now on. `sent` is not 0.
@@ -311,7 +320,7 @@ struct send_check {
 using command = std::variant<std::monostate, add_port, remove_port, set_classifier, set_mappings, set_known_rlocs,
                              set_path, remove_path, install_flow, refuse, remove_flow, start_trace, stop_trace, probe,
                              send_check, set_detours, list_flows, list_paths, disown_flow, barrier, set_secrets,
-                             set_capture, list_usage, end_flows>;
+                             set_capture, list_usage, end_flows, set_meters>;
 static_assert(sizeof(command) <= 128, "one goes from processor to processor for each new flow");
 
 // --- Events, switch → agent. Plain records.

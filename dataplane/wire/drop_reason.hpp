@@ -70,6 +70,7 @@ enum class drop_reason : std::uint8_t {
   no_rules_yet,       ///< begins a flow at an edge that has just started, and does not know the services yet
   policy_drop,        ///< a rule says drop or reject
   flow_ended,         ///< of a flow that a command, a new holder of its address or another service has ended
+  plan_policed,       ///< its subscriber sends or gets more than its plan allows
   unmatched,          ///< of no service, from or to an attachment with `unmatched: drop`
   store_unavailable,  ///< undecided because the store did not answer, and the service says drop
   decision_refused,   ///< undecided for another reason, as no healthy instance

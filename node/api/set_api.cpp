@@ -1,6 +1,7 @@
 #include "node/api/set_api.hpp"
 
 #include "actors/edge/shared/set_rules.hpp"
+#include "actors/model/subscriber_keys.hpp"
 #include "base/memory.hpp"
 #include "base/random.hpp"
 #include "node/api/catalogue_store.hpp"
@@ -11,6 +12,9 @@
 #include "node/radius/radius_sessions.hpp"
 #include "node/sets/set_upkeep.hpp"
 #include "node/subscribers/flow_endings.hpp"
+#include "node/subscribers/lease_book.hpp"
+#include "node/subscribers/set_plans.hpp"
+#include "node/subscribers/usage_ledger.hpp"
 
 #include <charconv>
 
@@ -100,9 +104,12 @@ public:
   explicit set_queries(const store_caller& caller) : caller_{caller}, rows_{set_rows_of(caller)} {}
 
   api_answer list(const api_call& call) const {
-    const auto heads = rows_.heads();
+    const auto heads = heads_of_users();
+    auto plans = read_plans(rows_);
     auto users = users_of_sets(caller_);
     for (const auto& [name, head] : heads)
+      users.try_emplace(name);
+    for (const auto& [name, plan] : plans)
       users.try_emplace(name);
     auto sets = set_json::array();
     for (const auto& [name, its] : users) {
@@ -111,6 +118,8 @@ public:
       const auto head = heads.find(name);
       auto& row = sets.emplace_back(
           set_json{{"name", name}, {"exists", head != heads.end()}, {"members", 0}, {"services", its.services}});
+      if (plans.contains(name))
+        row["plan"] = plan_json(plans.at(name));
       if (head != heads.end())
         row.update({{"members", count_members(rows_, head->second)}, {"position", position_json(head->second.end)}});
     }
@@ -156,10 +165,13 @@ public:
                         "invalid"};
     constexpr std::size_t most_found = 10'000;
     auto found = set_json::array();
-    for (const auto& [name, head] : rows_.heads()) {
+    for (const auto& [name, head] : heads_of_users()) {
       const auto add = [&, &name = name](members::record one) {
-        if (found.size() < most_found)
-          found.push_back({{"set", name}, {"member", members::text_of(one.key)}, {"label", one.label}});
+        if (found.size() == most_found)
+          return;
+        found.push_back({{"set", name}, {"member", members::text_of(one.key)}, {"label", one.label}});
+        if (one.plan.has_limit())
+          found.back()["plan"] = plan_json(one.plan);
       };
       if (by == "address")
         each_around(head, *address, add);
@@ -173,8 +185,15 @@ public:
   }
 
   api_answer holders(const api_call& call) const { return answer_with_holders(rows_, call); }
+  api_answer usage(const api_call& call) const { return answer_with_usage(rows_, call); }
 
 private:
+  [[nodiscard]] std::map<std::string, set_head> heads_of_users() const {
+    auto out = rows_.heads();
+    std::erase_if(out, [](const auto& each) { return model::own_sets::is_one(each.first); });
+    return out;
+  }
+
   /// At least the first `count`.
   [[nodiscard]] std::shared_ptr<const members::member_list> first_members(const set_head& head,
                                                                           std::uint64_t count) const {
@@ -214,6 +233,7 @@ public:
       : caller_{caller}, editor_{set_rows_of(caller), config,
                                  [caller](const std::string& name) { return users_of_sets(caller)[name].needs_all; }} {
     upkeep_.add_chore(model::flow_ending::lifetime, [this] { erase_old_endings(editor_.rows()); });
+    add_subscriber_chores(config);
   }
 
   expected<void, std::string> start_radius(const radius_config& config) {
@@ -226,9 +246,6 @@ public:
     radius_ = std::move(*started);
     upkeep_.add_chore(config.interim_interval != 0s && config.interim_interval < 30s ? 1s : 30s,
                       [&sessions] { sessions.expire(unix_now()); });
-    upkeep_.add_chore(24h, [this, kept = std::chrono::milliseconds{std::chrono::days{config.history_days}}] {
-      forget_history(editor_.rows(), unix_now() - kept.count());
-    });
     return {};
   }
 
@@ -296,16 +313,52 @@ public:
     if (const auto users = users_of_sets(caller_)[name].services; !users.empty())
       throw api_refusal{409, "service " + users.front() + " names set " + name + "; change or delete the service first",
                         "in_use"};
-    if (!editor_.erase(name))
+    const bool has_plan = read_plans(editor_.rows()).contains(name), was_there = editor_.erase(name);
+    if (has_plan)
+      write_plan(editor_.rows(), name, {});
+    if (!was_there && !has_plan)
       throw api_refusal{404, "there is no set '" + name + "'", "not_found"};
     auto out = set_answer({{"name", name}});
     out.subject = "set " + name;
     return out;
   }
 
+  api_answer plan(const api_call& call) {
+    const auto body = read_body(call.body);
+    const auto name = checked_set_name(text_in(body, "name"));
+    const auto down = members::parse_rate(text_in(body, "down")), up = members::parse_rate(text_in(body, "up"));
+    if (!down || !up)
+      throw api_refusal{422, down ? up.error() : down.error(), "invalid"};
+    const members::rate_plan wanted{*down, *up};
+    write_plan(editor_.rows(), name, wanted);
+    auto out =
+        set_answer({{"name", name}, {"exists", editor_.rows().head_of(name).has_value()}, {"plan", plan_json(wanted)}});
+    out.subject = "set " + name + ", " + plan_text(wanted);
+    return out;
+  }
+
   api_answer end_flows(const api_call& call) { return order_ending_of_flows(editor_.rows(), call); }
 
 private:
+  void add_subscriber_chores(const cluster_config& config) {
+    using namespace std::chrono;
+    std::optional<days> history;
+    bool has_relay = false;
+    for (const auto& node : config.nodes) {
+      if (node.radius)
+        history = std::max(history.value_or(days{0}), days{node.radius->history_days});
+      has_relay |= std::ranges::any_of(node.attachments, [](const auto& each) { return !each.dhcp_servers.empty(); });
+    }
+    upkeep_.add_chore(days{1}, [this, kept = milliseconds{history.value_or(days{radius_config{}.history_days})}] {
+      forget_history(editor_.rows(), unix_now() - kept.count());
+      forget_usage(editor_.rows(), floor<days>(system_clock::now()));
+    });
+    if (!has_relay)
+      return;
+    upkeep_.add_chore(seconds{1}, [this] { take_leases(holders_); });
+    upkeep_.add_chore(seconds{30}, [this] { expire_leases(holders_, unix_now()); });
+  }
+
   /// Those of the request's upload, which is used up, and its own.
   members::member_list members_of(const set_json& body) {
     if (!body.contains("upload") && !body.contains("members"))
@@ -382,6 +435,7 @@ expected<void, std::string> add_set_api(api_handlers& to, const store_caller& ca
   to.get_call["sets/members"] = set_route(queries, &set_queries::members);
   to.get_call["sets/find"] = set_route(queries, &set_queries::find);
   to.get_call["subscribers/holders"] = set_route(queries, &set_queries::holders);
+  to.get_call["subscribers/usage"] = set_route(queries, &set_queries::usage);
   const auto commands =
       self.has(role::store) || self.has(role::mano) ? std::make_shared<set_commands>(caller, config) : nullptr;
   for (const auto& [name, method] : {std::pair{"sets/upload", &set_commands::upload},
@@ -389,6 +443,7 @@ expected<void, std::string> add_set_api(api_handlers& to, const store_caller& ca
                                      {"sets/add", &set_commands::add},
                                      {"sets/remove", &set_commands::remove},
                                      {"sets/change", &set_commands::change},
+                                     {"sets/plan", &set_commands::plan},
                                      {"sets/delete", &set_commands::erase},
                                      {"flows/end", &set_commands::end_flows}})
     to.post_call[name] = commands ? set_route(commands, method) : [rights](const api_call&) -> api_answer {

@@ -9,6 +9,7 @@
 // POST sets/upload {"upload", "members"}  a piece of a long list; the first gets the id for the others
 // POST sets/load, sets/add, sets/remove {"name", "upload", "members"}
 // POST sets/change {"name", "add", "remove"}
+// POST sets/plan {"name", "down", "up"}
 // POST sets/delete {"name"}
 
 #include "node/api/own_rights.hpp"

@@ -4,11 +4,13 @@
 #include "dataplane/southbound/place.hpp"
 #include "node/api/body_fields.hpp"
 #include "node/http/request_body.hpp"
+#include "node/subscribers/edge_subscribers.hpp"
 #include "node/subscribers/flow_endings.hpp"
 #include "node/subscribers/holder_history.hpp"
 
 #include <charconv>
 #include <format>
+#include <sstream>
 
 namespace glocal::node {
 namespace {
@@ -27,7 +29,66 @@ void read_selection(const nlohmann::json& body, const char* key, const auto& par
   }
 }
 
+usage_period period_in(const std::string& text) {
+  const bool is_month = text.size() == std::string_view{"2027-01"}.size();
+  const auto whole = is_month ? text + "-01" : text;
+  std::istringstream in{whole};
+  std::chrono::year_month_day date{};
+  if (!(in >> std::chrono::parse("%F", date)) || std::format("{:%F}", date) != whole)
+    throw api_refusal{400, "'" + text + "' is no month or day; write 2027-01 or 2027-01-08", "invalid"};
+  return {date.year() / date.month(), is_month ? std::nullopt : std::optional{date.day()}};
+}
+
+std::string subscriber_text(const nlohmann::ordered_json& body) {
+  return body.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace);
+}
+
 } // namespace
+
+nlohmann::ordered_json plan_json(members::rate_plan plan) {
+  return plan.has_limit() ? nlohmann::ordered_json{{"down_kbps", plan.down_kbps}, {"up_kbps", plan.up_kbps}}
+                          : nlohmann::ordered_json{};
+}
+
+api_answer answer_with_usage(const set_rows& rows, const api_call& call) {
+  const auto period =
+      period_in(call.query.contains("period") ? call.query.at("period")
+                                              : std::format("{:%Y-%m}", std::chrono::system_clock::now()));
+  const auto label = call.query.contains("label") ? std::optional{call.query.at("label")} : std::nullopt;
+  // One subscriber's is by day.
+  std::map<std::pair<subscriber_id, unsigned>, byte_counts> totals;
+  read_usage(rows, period, label, [&](std::chrono::day day, const subscriber_id& id, byte_counts more) {
+    totals[{id, unsigned{label ? day : period.day.value_or(std::chrono::day{0})}}].add(more);
+  });
+  const auto month = std::format("{:%Y-%m}", period.month);
+  auto usage = nlohmann::ordered_json::array();
+  for (const auto& [key, total] : totals)
+    usage.push_back({{"label", key.first.label},
+                     {"tenant", key.first.tenant},
+                     {"period", key.second != 0 ? std::format("{}-{:02}", month, key.second) : month},
+                     {"down_bytes", total.down},
+                     {"up_bytes", total.up}});
+  return {.body = subscriber_text({{"usage", std::move(usage)}})};
+}
+
+void add_edge_subscriber_api(api_handlers& to, std::shared_ptr<const edge_subscribers> subscribers) {
+  to.get_call["subscribers/edge"] = [subscribers = std::move(subscribers)](const api_call& call) {
+    if (!call.query.contains("wanted"))
+      throw api_refusal{400, "ask for subscribers/edge?wanted=ADDRESS or subscribers/edge?wanted=LABEL", "invalid"};
+    auto found = nlohmann::ordered_json::array();
+    for (const auto& one :
+         subscribers ? subscribers->find(call.query.at("wanted")) : std::vector<meter_book::subscriber_view>{}) {
+      std::vector<std::string> addresses;
+      std::ranges::transform(one.addresses, std::back_inserter(addresses),
+                             [](const auto& each) { return members::text_of(members::key_of(each)); });
+      found.push_back({{"label", one.id.label},
+                       {"tenant", one.id.tenant},
+                       {"addresses", addresses},
+                       {"plan", plan_json(one.plan)}});
+    }
+    return api_answer{.body = subscriber_text({{"subscribers", std::move(found)}})};
+  };
+}
 
 api_answer answer_with_holders(const set_rows& rows, const api_call& call) {
   auto query = call.query;

@@ -3,6 +3,7 @@
 #include "base/log.hpp"
 #include "dataplane/offload/tc/tc_offload.hpp"
 #include "node/openflow/switch_link.hpp"
+#include "node/subscribers/edge_subscribers.hpp"
 
 namespace glocal::node {
 
@@ -11,10 +12,19 @@ expected<void, std::string> edge_offload::open(const node_context& node, const s
   // 64 MB of the kernel's memory. More flows than that are seldom busy at once.
   constexpr std::size_t least_entries = 1024, most_entries = std::size_t{256} * 1024;
   const auto entries = std::clamp<std::size_t>(node.config.flow.capacity / 2, least_entries, most_entries);
-  if (!node.self.openflow) {
-    open_kernel(node, devices, entries);
+  const std::uint32_t meters = 1 + (subscriber_prefixes(node.self).empty() ? 0 : node.config.flow.capacity);
+  if (!node.self.openflow)
+    open_kernel(node, devices, entries, meters);
+  if (kernel_ != nullptr) {
+    meters_ = kernel_->meters();
     return {};
   }
+  own_meters_.reset(std::calloc(meters, sizeof(subscriber_meter)));
+  if (!own_meters_)
+    return unexpected{std::string{"no memory for the subscribers' meters; lower flow.capacity"}};
+  meters_ = {static_cast<subscriber_meter*>(own_meters_.get()), meters};
+  if (!node.self.openflow)
+    return {};
   auto started = switch_link::start(node.config, node.self, entries, std::move(certificate));
   if (!started)
     return unexpected{started.error()};
@@ -22,9 +32,11 @@ expected<void, std::string> edge_offload::open(const node_context& node, const s
   return {};
 }
 
-void edge_offload::open_kernel(const node_context& node, const std::set<std::string>& devices, std::size_t entries) {
+void edge_offload::open_kernel(const node_context& node, const std::set<std::string>& devices, std::size_t entries,
+                               std::uint32_t meters) {
   constexpr std::string_view of_kernel = "af_packet:";
   dataplane::tc_offload::settings wanted{node.config.name + "." + node.self.name, {}, entries};
+  wanted.meters = meters;
   for (const auto& device : devices)
     if (device.starts_with(of_kernel))
       wanted.interfaces.insert(device.substr(of_kernel.size()));

@@ -7,6 +7,8 @@
 #include "node/daemon/node_context.hpp"
 #include "node/telemetry/status.hpp"
 
+#include <cstdlib>
+
 namespace glocal::runtime {
 class tls_context;
 }
@@ -21,6 +23,9 @@ public:
   /// @error for the operator. That the kernel can't offload is none.
   [[nodiscard]] expected<void, std::string> open(const node_context& node, const std::set<std::string>& devices,
                                                  std::shared_ptr<const runtime::tls_context> certificate);
+  /// As many as the edge may have subscribers, and one more. The kernel's, if that offloads. REQUIRES: open()
+  /// succeeded.
+  [[nodiscard]] std::span<subscriber_meter> meters() const { return meters_; }
   void hand_to(dataplane::lcore_config& lcores) const;
   /// Of the kernel's: whether it carries whole frames. Nothing if that is off.
   [[nodiscard]] std::optional<bool> carries_whole_frames() const;
@@ -32,12 +37,16 @@ public:
   void end_entries();
 
 private:
-  void open_kernel(const node_context& node, const std::set<std::string>& devices, std::size_t entries);
+  void open_kernel(const node_context& node, const std::set<std::string>& devices, std::size_t entries,
+                   std::uint32_t meters);
 
   std::shared_ptr<switch_link> switch_;
   /// Null if it is off; the text says why.
   std::shared_ptr<dataplane::tc_offload> kernel_;
   std::string why_off_;
+  std::span<subscriber_meter> meters_;
+  /// Those, where they are not the kernel's. calloc() leaves untouched what no subscriber takes.
+  std::unique_ptr<void, decltype(&std::free)> own_meters_{nullptr, &std::free};
 };
 
 } // namespace glocal::node

@@ -11,6 +11,7 @@
 #include "node/api/lisp_api.hpp"
 #include "node/api/router_api.hpp"
 #include "node/api/set_api.hpp"
+#include "node/api/subscriber_api.hpp"
 #include "node/config/thread_sizing.hpp"
 #include "node/daemon/ending_watcher.hpp"
 #include "node/daemon/lisp_role.hpp"
@@ -19,6 +20,7 @@
 #include "node/drivers/host_filter.hpp"
 #include "node/drivers/kernel_links.hpp"
 #include "node/drivers/vnf_drivers.hpp"
+#include "node/subscribers/edge_subscribers.hpp"
 #include "store/api/own_lease.hpp"
 
 #include <nlohmann/json.hpp>
@@ -201,6 +203,11 @@ expected<void, std::string> edge_role::open(std::shared_ptr<realtime_threads> re
                           ? "no memory for packet buffers" + huge_pages
                           : "the lcore's thread could not be started: out of file descriptors or threads"};
   lcores_ = std::move(*running);
+  if (offload_.meters().size() > 1) {
+    subscribers_ =
+        std::make_shared<edge_subscribers>(self, offload_.meters(), node_.options.data_dir / (self.name + ".meters"));
+    (void)lcores_->submit(subscribers_->order()); // before any port is open
+  }
   if (lcores_->has_mappings())
     routers_->note_warm_start();
   if (const auto why = lcores_->cold(); why == dataplane::cold_start::no)
@@ -222,6 +229,13 @@ void edge_role::open_sets(caf::actor_system& system) {
   kept_->sets->keeps_former_labels = !node_.config.flow_records.collectors.empty();
   sets_ = std::make_shared<set_followers>(set_rows_of({system, node_.transport}), kept_->sets, node_.config, node_.self,
                                           node_.options.data_dir / (node_.self.name + ".sets"));
+  if (subscribers_)
+    subscribers_->start(kept_->sets, set_rows_of({system, node_.transport}),
+                        [actors = node_.directory,
+                         name = actors::edge_names::switch_agent(node_.self.name)](dataplane::set_meters order) {
+                          if (const auto agent = actors->find(name))
+                            caf::anon_send(agent, std::move(order));
+                        });
 }
 
 void edge_role::close() {
@@ -234,6 +248,8 @@ void edge_role::close() {
   lcores_.reset();
   if (stops_instances_)
     offload_.end_entries();
+  if (const auto subscribers = std::exchange(subscribers_, nullptr))
+    subscribers->close();
   if (drivers_ && stops_instances_)
     if (const auto stopped = drivers_->stop_all(); !stopped)
       spdlog::error("some VNF instances could not be stopped: {}", stopped.error());
@@ -275,7 +291,7 @@ child_list edge_role::children() {
     all.push_back(named_child(actors::edge_names::xtr(node_.self.name),
                               [this](caf::local_actor& edge) { return start_xtr(edge); }));
     all.push_back(named_child(set_watcher::name_at(node_.self.name), [this](caf::local_actor& edge) {
-      return edge.spawn<set_watcher>(node_.self.name, lease(), std::weak_ptr{sets_}, node_.client(),
+      return edge.spawn<set_watcher>(node_.self.name, lease(), std::weak_ptr{sets_}, subscribers_, node_.client(),
                                      node_.directory->find(actors::store_cache_name));
     }));
     all.push_back(named_child(actors::edge_names::ending_watcher(node_.self.name), [this](caf::local_actor& edge) {
@@ -351,6 +367,7 @@ void edge_role::add_api(api_handlers& to) const {
   };
   add_router_api(to, node_.self, routers_);
   add_edge_set_api(to, sets_);
+  add_edge_subscriber_api(to, subscribers_);
 }
 
 void edge_role::add_trace(packet_trace_sources& to) const {

@@ -2,7 +2,10 @@
 
 #include "actors/edge/shared/messages.hpp"
 #include "base/log.hpp"
+#include "node/subscribers/lease_book.hpp"
 #include "runtime/actor/atoms.hpp"
+
+#include <ranges>
 
 namespace glocal::node {
 
@@ -47,11 +50,44 @@ void router_actor::publish_delegations() {
   }
 }
 
+void router_actor::note_leases() {
+  constexpr std::size_t most_unwritten = 1 << 18;
+  // A lease is read up to a step late, and the flows that its client has begun meanwhile are not the former holder's.
+  constexpr unix_ms most_late_ms = 200;
+  const auto at = unix_now() - most_late_ms;
+  for (const auto& router : routers_->all())
+    for (auto& follower : router->followers())
+      for (const auto& [address, label, lifetime] : follower.take_leases()) {
+        const auto until = lifetime ? at + std::chrono::milliseconds{*lifetime}.count() : 0;
+        auto row = seen_lease{router->plan().tenant, to_string(address), label, at, until}.row();
+        if (leases_.size() < most_unwritten || leases_.contains(row.key))
+          leases_[row.key] = std::move(row.value);
+      }
+}
+
+void router_actor::publish_leases() {
+  constexpr std::size_t at_once = 256;
+  if (leases_.empty() || std::exchange(is_writing_leases_, true))
+    return;
+  const auto some = leases_ | std::views::take(at_once) | std::ranges::to<std::vector>();
+  store::batch writes;
+  for (const auto& [key, value] : some)
+    writes.emplace_back(store::put_op{store::table::sets, key, value, 0});
+  store_.execute(writes, [this, some](const store::batch_reply& done) {
+    is_writing_leases_ = false;
+    for (const auto& [key, value] : some)
+      if (const auto row = leases_.find(key); done && row != leases_.end() && row->second == value)
+        leases_.erase(row);
+  });
+}
+
 void router_actor::step() {
   delayed_send(this, std::chrono::milliseconds{50}, runtime::tick_atom_v);
   routers_->step(*offers_);
   tell_next_hops();
   publish_delegations();
+  note_leases();
+  publish_leases();
   std::string problem;
   for (const auto& router : routers_->all())
     if (problem.empty())

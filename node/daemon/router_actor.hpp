@@ -1,7 +1,9 @@
 #pragma once
-// Drives an edge's routing daemons (node/router/edge_routers.hpp), and gives the switch agent their next hops.
+// Drives an edge's routing daemons (node/router/edge_routers.hpp), gives the switch agent their next hops, and the
+// store their leases.
 //
-// Threading: it starts processes and waits for BIRD, so it has a thread of its own. State: none that a restart loses.
+// Threading: it starts processes and waits for BIRD, so it has a thread of its own. A restart loses only the leases
+// that the store lacks.
 
 #include "actors/state/state_client.hpp"
 #include "actors/store/client/actor_store.hpp"
@@ -28,6 +30,8 @@ private:
   void tell_next_hops();
   void watch_delegations();
   void publish_delegations();
+  void note_leases();
+  void publish_leases();
 
   const std::string node_;
   const std::shared_ptr<edge_routers> routers_;
@@ -38,6 +42,9 @@ private:
   std::vector<delegation_book*> books_;
   /// Those with a call under way: a second one could overtake it.
   std::set<const delegation_book*> writing_;
+  /// The rows that the store lacks, by key; and whether a call is under way.
+  std::map<std::string, std::string> leases_;
+  bool is_writing_leases_ = false;
   /// The switch agent that was told, and what.
   caf::actor_id agent_ = 0;
   std::map<dataplane::port_id, std::shared_ptr<const dataplane::eid_table>> told_;

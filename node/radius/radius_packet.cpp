@@ -123,20 +123,35 @@ std::optional<std::uint32_t> request::number(std::uint8_t type) const noexcept {
   return value.size() == 4 ? std::optional{number_in(value)} : std::nullopt;
 }
 
-std::string_view request::parent_session() const noexcept {
-  constexpr std::uint32_t cisco = 9;
-  constexpr std::string_view name = "parent-session-id=";
-  for (const auto& [type, value] : attributes) {
-    if (type != attribute::vendor_specific || value.size() < 4 ||
-        number_in(std::string_view{value}.substr(0, 4)) != cisco)
+std::vector<std::string_view> request::of_vendor(std::uint32_t vendor, std::uint8_t type) const {
+  std::vector<std::string_view> out;
+  for (const auto& [outer, value] : attributes) {
+    if (outer != attribute::vendor_specific || value.size() < 4 ||
+        number_in(std::string_view{value}.substr(0, 4)) != vendor)
       continue;
     for (auto rest = std::string_view{value}.substr(4); rest.size() >= 2;) {
       const auto bytes = std::clamp<std::size_t>(static_cast<unsigned char>(rest[1]), 2, rest.size());
-      if (const auto pair = rest.substr(2, bytes - 2); rest[0] == 1 && pair.starts_with(name))
-        return pair.substr(name.size());
+      if (static_cast<std::uint8_t>(rest[0]) == type)
+        out.push_back(rest.substr(2, bytes - 2));
       rest.remove_prefix(bytes);
     }
   }
+  return out;
+}
+
+std::optional<std::uint32_t> request::number_of_vendor(std::uint32_t vendor, std::uint8_t type) const {
+  for (const auto value : of_vendor(vendor, type))
+    if (value.size() == 4)
+      return number_in(value);
+  return std::nullopt;
+}
+
+std::string_view request::parent_session() const {
+  constexpr std::uint32_t cisco = 9;
+  constexpr std::string_view name = "parent-session-id=";
+  for (const auto pair : of_vendor(cisco, 1))
+    if (pair.starts_with(name))
+      return pair.substr(name.size());
   return {};
 }
 

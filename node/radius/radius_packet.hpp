@@ -46,8 +46,12 @@ struct request {
   [[nodiscard]] std::string_view text(std::uint8_t type) const noexcept;
   /// The same of one that has four bytes.
   [[nodiscard]] std::optional<std::uint32_t> number(std::uint8_t type) const noexcept;
+  /// The values of a vendor's attributes of that type (RFC 2865 section 5.26).
+  [[nodiscard]] std::vector<std::string_view> of_vendor(std::uint32_t vendor, std::uint8_t type) const;
+  /// The same of the first that has four bytes.
+  [[nodiscard]] std::optional<std::uint32_t> number_of_vendor(std::uint32_t vendor, std::uint8_t type) const;
   /// Cisco's AV pair `parent-session-id`; empty when there is none.
-  [[nodiscard]] std::string_view parent_session() const noexcept;
+  [[nodiscard]] std::string_view parent_session() const;
 };
 
 enum class refusal : std::uint8_t { malformed, wrong_secret };

@@ -30,6 +30,8 @@ struct report {
   /// Those that gateways may change. Nothing when it has no such attribute.
   std::optional<std::set<std::string>> sets{};
   std::vector<std::pair<std::uint8_t, ip_prefix>> addresses{};
+  /// Nothing when it names no rates.
+  std::optional<members::rate_plan> plan{};
 };
 
 [[nodiscard]] report report_of(const request& asked, const radius_config& config, unix_ms now);

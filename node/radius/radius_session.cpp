@@ -72,6 +72,10 @@ void session::take(const report& said) {
     sets = *said.sets;
     sets_at = said.when;
   }
+  if (said.plan && is_latest(plan_at)) {
+    plan = *said.plan;
+    plan_at = said.when;
+  }
   for (const auto& [type, address] : said.addresses)
     if (const auto name = to_string(address); addresses.size() < most_addresses || addresses.contains(name)) {
       auto& span = addresses.try_emplace(name, type, said.when, said.when).first->second;
@@ -101,6 +105,7 @@ std::vector<claim> session::claims(std::uint64_t source, const radius_config& co
     if (!held.is_open())
       held.until = std::max(held.until, held.since);
     auto& made = out.emplace_back(*address, std::move(held), span.last, sets, sets_at == 0 && start == 0);
+    made.plan = plan;
     if (sets.empty() && !config.default_set.empty())
       made.sets.insert(config.default_set);
   }

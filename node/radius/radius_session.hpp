@@ -35,8 +35,9 @@ struct session {
   unix_ms last_gap = 0, interval = 0;
   std::string label{};
   std::set<std::string> sets{};
+  members::rate_plan plan{};
   /// When these were said; 0: never.
-  unix_ms label_at = 0, sets_at = 0;
+  unix_ms label_at = 0, sets_at = 0, plan_at = 0;
   std::map<std::string, address_span> addresses{};
 
   /// The request is of a later session that has the same id, as after a gateway's restart.
@@ -50,6 +51,6 @@ struct session {
   bool operator==(const session&) const = default;
 };
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(session, serial, began, ended, latest, heard, has_expired, start, last_gap, interval,
-                                   label, sets, label_at, sets_at, addresses)
+                                   label, sets, plan, label_at, sets_at, plan_at, addresses)
 
 } // namespace glocal::node::radius

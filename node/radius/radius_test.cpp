@@ -1,6 +1,8 @@
+#include "actors/model/subscriber_keys.hpp"
 #include "node/radius/radius_sessions.hpp"
 #include "node/sets/memory_rows_test.hpp"
 #include "node/subscribers/flow_endings.hpp"
+#include "node/subscribers/lease_book.hpp"
 
 #include <format>
 #include <random>
@@ -54,9 +56,10 @@ struct accounting_world : testing::memory_sets {
   [[nodiscard]] std::string members() const {
     std::string out;
     for (const auto& [name, head] : editor.rows().heads())
-      read_members(editor.rows(), head).each([&](members::record one) {
-        out += std::format("{} {} {}\n", name, members::text_of(one.key), one.label);
-      });
+      if (!model::own_sets::is_one(name))
+        read_members(editor.rows(), head).each([&](members::record one) {
+          out += std::format("{} {} {}\n", name, members::text_of(one.key), one.label);
+        });
     return out;
   }
   [[nodiscard]] std::string holder_at(const std::string& address, int at_s) const {
@@ -269,4 +272,64 @@ TEST_CASE("a request with another secret, or with an attribute that is cut short
   const auto routed =
       radius::parse_request(packet(std::string{22, static_cast<char>(route.size() + 2)} + route), "secret").value();
   CHECK((routed.addresses.empty() ? "" : to_string(routed.addresses[0].second)) == wanted);
+}
+
+TEST_CASE("a session has the rates that it has named last, until it ends") {
+  using attribute = std::pair<std::uint8_t, std::string>;
+  const auto of_vendor = [](int vendor, char type, const std::string& value) {
+    return attribute{26, four_bytes(vendor) + type + static_cast<char>(value.size() + 2) + value};
+  };
+  const auto [named, wanted] = GENERATE_COPY(table<std::vector<attribute>, std::string>({
+      {{of_vendor(14'988, 8, "2M/50M 4M/60M")}, "\tdown=50M up=2M"},
+      {{of_vendor(14'988, 8, "512000")}, "\tdown=512k up=512k"},
+      {{of_vendor(14'988, 8, "0/0")}, ""},
+      {{of_vendor(14'122, 7, four_bytes(2'000'000)), of_vendor(14'122, 8, four_bytes(50'000'000))}, "\tdown=50M up=2M"},
+      {{attribute{11, "50000/2000"}}, "\tdown=50M up=2M"},
+      {{attribute{11, "in/out"}}, "\tdown=1M up=1M"},
+  }));
+  accounting_world world;
+  const auto holders = [&] { return world.lines(model::own_sets::of_accounting(0)); };
+  world.tell({{start, "a", "1000/1000"}});
+  world.tell({{.status = interim, .session = "a", .at_s = 9, .more = named}});
+  world.tell({{interim, "a", "", 19}, {interim, "a", "3000/3000", 5}});
+  CHECK(holders() == "10.1.0.7\tuser-a" + wanted + "\n");
+  world.tell({{stop, "a", "", 29}});
+  CHECK(holders().empty());
+}
+
+TEST_CASE("a lease holds an address until another, but displaces neither a session nor a file's label") {
+  accounting_world world;
+  const auto lease = [&](const std::string& client, int at_s, int until_s = 0) {
+    const auto ms = [](int seconds) { return (morning_s + seconds) * 1000; };
+    (void)world.editor.rows().execute(
+        {seen_lease{0, "10.1.0.7/32", client, ms(at_s), until_s != 0 ? ms(until_s) : 0}.row()});
+    take_leases(world.holders);
+  };
+  const auto leases = [&] { return world.lines(model::own_sets::of_leases(0)); };
+  world.editor.load("gold", testing::list_of_lines("10.1.0.7 user-a"));
+  lease("one", 1);
+  world.editor.load("kids", testing::list_of_lines("10.1.0.7 one"));
+  lease("one", 5);
+  CHECK(world.members() == "gold 10.1.0.7 user-a\nkids 10.1.0.7 one\n");
+  CHECK(world.rows_under("end/") == 0);
+
+  lease("two", 10);
+  CHECK(leases() == "10.1.0.7\ttwo\n");
+  CHECK(world.members() == "gold 10.1.0.7 user-a\n");
+  CHECK(world.rows_under("end/") == 1);
+  CHECK(world.holder_at("10.1.0.7", 3) + world.holder_at("10.1.0.7", 11) == "onetwo");
+
+  world.tell({{start, "a", "kids", 9, 9}});
+  lease("two", 20);
+  lease("three", 25);
+  CHECK(leases().empty());
+  CHECK(world.members() == "gold 10.1.0.7 user-a\nkids 10.1.0.7 user-a\n");
+
+  world.tell({{stop, "a", "", 30, 9}});
+  lease("four", 40, 50);
+  expire_leases(world.holders, (morning_s + 45) * 1000);
+  CHECK(leases() == "10.1.0.7\tfour\n");
+  expire_leases(world.holders, (morning_s + 99) * 1000);
+  CHECK(leases() + world.holder_at("10.1.0.7", 49) + world.holder_at("10.1.0.7", 51) == "four");
+  CHECK(world.rows_under("lease") == 0);
 }

@@ -9,6 +9,7 @@
 #include "actors/model/move_request.hpp"
 #include "actors/model/reload_notice.hpp"
 #include "actors/model/secret_row.hpp"
+#include "actors/model/subscriber_keys.hpp"
 #include "actors/state/resolver_protocol.hpp"
 #include "actors/store/shared/names.hpp"
 #include "node/refusals.hpp"
@@ -39,7 +40,10 @@ bool edge_writes(std::string_view node, const store::operation_view& write) {
   case store::table::mappings: return true;
   case store::table::sets:
     return write.key == model::keys::set_room(node) || write.key.starts_with(model::delegated_prefix::all) ||
-           write.key.starts_with(model::flow_ending::all);
+           write.key.starts_with(model::flow_ending::all) ||
+           write.key.starts_with(model::subscriber_keys::all_seen_leases) ||
+           (write.key.starts_with(model::subscriber_keys::all_usage) &&
+            write.key.substr(write.key.rfind('/') + 1) == node);
   case store::table::links:
     return is_under(write.key, "", node) || is_under(write.key, model::keys::all_shared_links, node);
   case store::table::catalogue:

@@ -42,20 +42,4 @@ private:
   std::deque<dhcp6_message> unanswered_;
 };
 
-class delegation_watch {
-public:
-  /// @error for the operator.
-  [[nodiscard]] static expected<delegation_watch, std::string> open(const std::string& network_namespace,
-                                                                    const std::string& interface);
-  /// Those that have passed the interface since the last call.
-  [[nodiscard]] std::vector<delegation> take();
-  /// The kernel's number for it.
-  [[nodiscard]] unsigned interface() const noexcept { return interface_; }
-
-private:
-  descriptor socket_;
-  unsigned interface_ = 0;
-  delegation_reader reader_;
-};
-
 } // namespace glocal::node

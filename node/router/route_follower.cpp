@@ -21,19 +21,20 @@ std::map<ip_family, bool> is_vrrp_master(const vrrp_config& vrrp, const std::vec
 
 expected<route_follower, std::string> route_follower::open(const router_plan& plan, const routed_attachment& on) {
   route_follower out{plan, on};
-  if (std::ranges::count(on.config->dhcp_servers, ip_family::v6, &ip_address::family) > 0) {
-    auto watch = delegation_watch::open(plan.network_namespace, on.interface);
+  if (!on.config->dhcp_servers.empty()) {
+    auto watch = dhcp_watch::open(plan.network_namespace, on.interface);
     if (!watch)
       return unexpected{watch.error()};
-    out.delegations_ = std::move(*watch);
-    out.book_.emplace(plan.tenant, on.config->prefixes);
+    out.relay_ = std::move(*watch);
   }
+  if (std::ranges::count(on.config->dhcp_servers, ip_family::v6, &ip_address::family) > 0)
+    out.book_.emplace(plan.tenant, on.config->prefixes);
   return out;
 }
 
 void route_follower::follow(kernel_routes& kernel, bool has_changed, actors::edge_offers& offers) {
   const auto& attachment = *on_->config;
-  route_delegations(kernel);
+  follow_relay(kernel);
   if (has_changed && attachment.vrrp)
     if (const auto own = kernel.read(kernel_routes::own_addresses))
       offers.set_usable(attachment.name, "VRRP backup", is_vrrp_master(*attachment.vrrp, *own));
@@ -52,14 +53,25 @@ void route_follower::follow(kernel_routes& kernel, bool has_changed, actors::edg
   next_reading_ = began + 5 * (std::chrono::steady_clock::now() - began);
 }
 
-void route_follower::route_delegations(kernel_routes& kernel) {
-  if (!delegations_ || !book_)
+void route_follower::follow_relay(kernel_routes& kernel) {
+  if (!relay_)
     return;
   const auto now = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
-  for (const auto& seen : delegations_->take())
-    book_->note(seen, now);
+  const auto& attachment = *on_->config;
+  relay_->take([&](byte_view frame, bool is_from_relay) {
+    if (book_)
+      for (const auto& seen : delegations_.read(read_dhcp6(frame, is_from_relay)))
+        book_->note(seen, now);
+    if (!is_from_relay)
+      return;
+    for (auto& lease : read_leases(frame, attachment.name))
+      if (std::ranges::any_of(attachment.prefixes, [&](const auto& pool) { return pool.contains(lease.address); }))
+        leases_.push_back(std::move(lease));
+  });
+  if (!book_)
+    return;
   for (const auto& changed : book_->take_routes(now))
-    kernel.lease(on_->table, changed.route, delegations_->interface(), changed.lifetime);
+    kernel.lease(on_->table, changed.route, relay_->interface(), changed.lifetime);
 }
 
 void route_follower::use(std::vector<learnt_route> exceptions) {

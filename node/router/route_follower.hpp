@@ -7,6 +7,8 @@
 #include "actors/edge/shared/edge_offers.hpp"
 #include "dataplane/southbound/eid_table.hpp"
 #include "node/router/delegation_book.hpp"
+#include "node/router/dhcp_watch.hpp"
+#include "node/router/leases.hpp"
 #include "node/router/router_plan.hpp"
 
 namespace glocal::node {
@@ -23,15 +25,19 @@ public:
   [[nodiscard]] const std::shared_ptr<const dataplane::eid_table>& next_hops() const noexcept { return next_hops_; }
   /// For the caller to connect with the store. Null without a DHCPv6 relay.
   [[nodiscard]] delegation_book* delegations() noexcept { return book_ ? &*book_ : nullptr; }
+  /// Those of the attachment's prefixes that the relay has passed since the last call.
+  [[nodiscard]] std::vector<dhcp_lease> take_leases() { return std::exchange(leases_, {}); }
 
 private:
   route_follower(const router_plan& plan, const routed_attachment& on) : plan_{&plan}, on_{&on} {}
-  void route_delegations(kernel_routes& kernel);
+  void follow_relay(kernel_routes& kernel);
   void use(std::vector<learnt_route> exceptions);
 
   const router_plan* plan_;
   const routed_attachment* on_;
-  std::optional<delegation_watch> delegations_;
+  std::optional<dhcp_watch> relay_;
+  std::vector<dhcp_lease> leases_;
+  delegation_reader delegations_;
   std::optional<delegation_book> book_;
   bool is_outdated_ = true;
   std::chrono::steady_clock::time_point next_reading_;

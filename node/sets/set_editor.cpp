@@ -1,5 +1,6 @@
 #include "node/sets/set_editor.hpp"
 
+#include "actors/model/subscriber_keys.hpp"
 #include "base/random.hpp"
 
 #include <algorithm>
@@ -26,7 +27,7 @@ set_head set_editor::write_base(const members::member_list& all) const {
   extent_writer base{rows_};
   std::string row, index;
   all.each([&](members::record one) {
-    if (row.size() + one.key.size() + 1 + one.label.size() > set_row_bytes)
+    if (row.size() + one.bytes() > set_row_bytes)
       base.add(std::exchange(row, {}));
     if (row.empty())
       members::append(index, {one.key, {}});
@@ -42,8 +43,11 @@ set_head set_editor::write_base(const members::member_list& all) const {
 }
 
 void set_editor::require_place_for(const std::string& name) const {
-  const auto heads = rows_.scan(set_keys::all_heads);
-  if (heads.size() >= max_sets && std::ranges::count(heads, set_keys::head(name), &store::entry::key) == 0)
+  auto heads = rows_.scan(set_keys::all_heads);
+  std::erase_if(heads,
+                [](const auto& row) { return model::own_sets::is_one(row.key.substr(set_keys::all_heads.size())); });
+  if (heads.size() >= max_sets && !model::own_sets::is_one(name) &&
+      std::ranges::count(heads, set_keys::head(name), &store::entry::key) == 0)
     throw set_error{set_error::kind::too_large,
                     "a cluster has at most " + std::to_string(max_sets) + " sets; delete one first"};
 }

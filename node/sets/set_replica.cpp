@@ -4,6 +4,8 @@
 #include "node/sets/set_bounds.hpp"
 #include "node/sets/set_copy.hpp"
 
+#include <ranges>
+
 namespace glocal::node {
 
 namespace {
@@ -54,38 +56,41 @@ bool set_replica::follow_log(const set_head& head, const set_scope& scope) {
     return false;
   auto& list = members_->list;
   // The last change of each member counts. Nothing: it is removed.
-  std::map<std::string_view, std::optional<std::string_view>> last;
+  std::map<std::string_view, std::optional<members::record>> last;
   each_logged_change(*log, [&, wanted = scope.choice().member](bool is_added, members::record one) {
     if (wanted(one.key))
-      last[one.key] = is_added ? std::optional{one.label} : std::nullopt;
+      last[one.key] = is_added ? std::optional{one} : std::nullopt;
   });
   std::vector<dataplane::member_change> changes;
   std::size_t additions = 0;
-  for (const auto& [key, label] : last) {
+  for (const auto& [key, next] : last) {
     const auto former = list.find(key);
-    if (former && label && former->label.empty() == label->empty())
+    if (former && next && former->label.empty() == next->label.empty())
       continue;
     const auto match = members::match_of(key).value_or(dataplane::rule_match{});
     if (former)
       changes.push_back({match, false, !former->label.empty()});
-    if (label)
-      changes.push_back({match, true, !label->empty()});
-    additions += label && !former ? 1 : 0;
+    if (next)
+      changes.push_back({match, true, !next->label.empty()});
+    additions += next && !former ? 1 : 0;
   }
   if (list.size() + additions > std::max(growth * built_with_, least_outgrown) || !table_->apply(changes))
     return false;
-  for (const auto& [key, label] : last) {
+  for (const auto& [key, next] : last) {
     const std::lock_guard lock{members_->mutex};
     if (sets_.keeps_former_labels)
-      if (const auto former = list.find(key).value_or(members::record{}).label; former != label.value_or(""))
+      if (const auto former = list.find(key).value_or(members::record{}).label;
+          former != next.value_or(members::record{}).label)
         members_->former_labels.note(key, former, std::chrono::steady_clock::now());
-    if (label)
-      list.put({key, *label});
+    if (next)
+      list.put(*next);
     else
       list.erase(key);
   }
   if (!changes.empty())
     sets_.note_changed_members(name_);
+  if (!last.empty())
+    sets_.note_changed_records(last | std::views::keys | std::ranges::to<std::vector>());
   note_position(head.end);
   return true;
 }

@@ -8,11 +8,17 @@ std::optional<members::bad_line> add_lines(members::member_list& to, std::string
   std::string conflict;
   const members::member_sink add = [&](const members::member& one) {
     const auto known = to.find(one.key);
-    if (!known || known->label.empty())
-      to.put(one.view());
-    else if (!one.label.empty() && one.label != known->label && conflict.empty())
-      conflict = members::text_of(one.key) + " has the label '" + one.label + "' here, and '" +
-                 std::string{known->label} + "' earlier";
+    if (!known)
+      return void(to.put(one.view()));
+    const members::member both{one.key, known->label.empty() ? one.label : std::string{known->label},
+                               known->plan.has_limit() ? known->plan : one.plan};
+    if (!one.label.empty() && one.label != both.label && conflict.empty())
+      conflict =
+          members::text_of(one.key) + " has the label '" + one.label + "' here, and '" + both.label + "' earlier";
+    if (one.plan.has_limit() && one.plan != both.plan && conflict.empty())
+      conflict =
+          members::text_of(one.key) + " has " + plan_text(one.plan) + " here, and " + plan_text(both.plan) + " earlier";
+    to.put(both.view());
   };
   for (std::size_t number = 1; !text.empty(); ++number) {
     const auto end = std::min(text.find('\n'), text.size());

@@ -6,6 +6,8 @@ bool prevails(const claim& next, const holder& present) noexcept {
   const auto &its = next.held, &known = present.held;
   if (its.source == known.source)
     return !its.is_open() || known.is_open() || next.confirmed >= known.until;
+  if (its.is_open() && known.is_open() && its.is_lease() != known.is_lease())
+    return known.is_lease();
   if (!known.is_open())
     return its.is_open() ? next.confirmed >= known.until : its.since >= known.since && its.until >= known.until;
   if (its.is_open()) // of two within the same second, the one that is told later
@@ -21,6 +23,7 @@ holder holder_after(const std::optional<holder>& present, const claim& next) {
                        (present && before.held.source == 0 && before.held.label == next.held.label);
   auto out = before;
   out.held = next.held;
+  out.plan = next.plan;
   if (!next.held.is_open())
     out.sets.clear();
   else if (!next.guesses_sets || !is_same || !before.held.is_open())
@@ -30,7 +33,8 @@ holder holder_after(const std::optional<holder>& present, const claim& next) {
 
   out.confirmed = next.confirmed;
   out.is_pending = true;
-  out.is_first |= !present;
+  // A lease does not say that the label in a file is wrong: its client may be that subscriber's router.
+  out.is_first |= (!present || before.held.is_lease()) && !next.held.is_lease();
   out.left_sets.insert_range(before.sets);
   std::erase_if(out.left_sets, [&](const auto& name) { return out.sets.contains(name); });
   if (!before.held.label.empty() && !next.held.label.empty())

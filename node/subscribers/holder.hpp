@@ -4,6 +4,7 @@
 //
 // Times are milliseconds since 1970, by the gateways' clocks. Threading: plain values and pure functions.
 
+#include "actors/members/rate_plan.hpp"
 #include "base/net.hpp"
 
 #include <nlohmann/json.hpp>
@@ -12,6 +13,10 @@
 #include <optional>
 #include <set>
 #include <string>
+
+namespace glocal::members {
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(rate_plan, down_kbps, up_kbps)
+}
 
 namespace glocal::node {
 
@@ -23,7 +28,8 @@ using unix_ms = std::int64_t;
 
 /// One subscriber's time with one address.
 struct tenure {
-  /// Names the gateway's session; 0: it is not known. `serial` tells apart those that have had the same name.
+  /// Names the gateway's session if it is odd, and else a DHCP client; 0: it is not known. `serial` tells apart those
+  /// that have had the same name.
   std::uint64_t source = 0;
   unix_ms serial = 0;
   std::string label{};
@@ -31,6 +37,7 @@ struct tenure {
   unix_ms since = 0, until = 0;
 
   [[nodiscard]] bool is_open() const noexcept { return until == 0; }
+  [[nodiscard]] bool is_lease() const noexcept { return source != 0 && source % 2 == 0; }
   [[nodiscard]] bool covers(unix_ms when) const noexcept { return since <= when && (is_open() || when < until); }
   bool operator==(const tenure&) const = default;
 };
@@ -49,6 +56,7 @@ struct claim {
   bool is_first = true, is_news = true;
   /// How far this node's clock is ahead of the gateway's.
   unix_ms clock_offset = 0;
+  members::rate_plan plan{};
 };
 
 /// The latest tenure of an address, also when that has ended.
@@ -57,6 +65,7 @@ struct holder {
   unix_ms confirmed = 0;
   /// Those that the gateway has put it in; empty once it has ended.
   std::set<std::string> sets{};
+  members::rate_plan plan{};
 
   /// The sets are yet to be made so. The other members say what else is left to do, and are empty afterwards.
   bool is_pending = false;
@@ -68,10 +77,10 @@ struct holder {
 
   bool operator==(const holder&) const = default;
 };
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(holder, held, confirmed, sets, is_pending, left_sets, former_labels, is_first,
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(holder, held, confirmed, sets, plan, is_pending, left_sets, former_labels, is_first,
                                    arrived)
 
-/// Whether the claim is of the latest tenure.
+/// Whether the claim is of the latest tenure. A gateway's session goes before a lease, which may be its own.
 [[nodiscard]] bool prevails(const claim& next, const holder& present) noexcept;
 /// The holder after a claim that prevails. It is `present` itself if nothing has changed.
 [[nodiscard]] holder holder_after(const std::optional<holder>& present, const claim& next);

@@ -1,5 +1,6 @@
 #include "node/subscribers/holder_ledger.hpp"
 
+#include "actors/model/subscriber_keys.hpp"
 #include "node/subscribers/flow_endings.hpp"
 
 #include <algorithm>
@@ -95,7 +96,7 @@ void holder_ledger::take(std::span<const claim> claims, model::tenant_id tenant)
     std::map<ip_prefix, holder> done;
     for (const auto& [address, row] : holders)
       if (row.value && (row.value->is_pending || !row.entered.empty()))
-        done[address] = {row.value->held, row.value->confirmed, row.value->sets};
+        done[address] = {row.value->held, row.value->confirmed, row.value->sets, row.value->plan};
     std::erase_if(holders, [lost = write(done, holders)](const auto& each) { return !lost.contains(each.first); });
   }
 }
@@ -111,8 +112,12 @@ void holder_ledger::change_sets(holder_rows& holders, model::tenant_id tenant) {
 
   std::map<std::string, members::member_list> added, removed;
   model::flow_ending ending{tenant};
+  const std::array own_sets{model::own_sets::of_accounting(tenant), model::own_sets::of_leases(tenant)};
   for (auto& [address, row] : holders) {
-    const auto now = row.value.value_or(holder{});
+    auto now = row.value.value_or(holder{});
+    now.left_sets.insert_range(own_sets);
+    if (row.value && now.held.is_open() && (!now.held.label.empty() || now.plan.has_limit()))
+      now.sets.insert(own_sets.at(now.held.is_lease() ? 1 : 0));
     const auto key = members::key_of(address);
     const auto labels = mirror_.labels_of(key);
     const auto formers = former_holders(now, labels);
@@ -124,8 +129,9 @@ void holder_ledger::change_sets(holder_rows& holders, model::tenant_id tenant) {
           (now.left_sets.contains(name) || row.entered.contains(name) || formers.contains(label)))
         removed[name].put({key, {}});
     for (const auto& name : now.sets) // an Interim-Update that changes nothing leaves an operator's label alone
-      if (!labels.contains(name) || (now.is_pending && labels.at(name) != now.held.label)) {
-        added[name].put({key, now.held.label});
+      if (const bool is_own = model::own_sets::is_one(name);
+          !labels.contains(name) || (now.is_pending && (is_own || labels.at(name) != now.held.label))) {
+        added[name].put({key, now.held.label, is_own ? now.plan : members::rate_plan{}});
         row.entered.insert(name);
       }
   }

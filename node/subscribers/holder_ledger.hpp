@@ -1,5 +1,6 @@
 #pragma once
-// Keeps one holder for each address that gateways report, and the sets in step with the holders.
+// Keeps one holder for each address that gateways report, and the sets in step with the holders. Edges learn
+// all holders and their plans from two sets of its own (model::own_sets).
 //
 // A change has three steps: the holder's row is written as pending, the sets are changed, and the row is written as
 // done. Whoever finds a pending row does the rest. So a change that is interrupted is completed when its request comes

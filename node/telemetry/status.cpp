@@ -123,7 +123,7 @@ json edge_status(const status_sources& sources, const std::vector<actor_record>&
   if (const auto cache = cache_figures_of(records))
     out["cache"] = cache_json(*cache);
   for (const auto* watcher : of_kind(records, "set watcher"))
-    for (const auto* key : {"lost_sets", "missing_sets"})
+    for (const auto* key : {"lost_sets", "missing_sets", "out_of_meters"})
       out[key] = watcher->state.get<runtime::state_list>(key);
   all_ready("secret keeper", false);
   all_ready("locator keeper", false);

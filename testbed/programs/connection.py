@@ -1,10 +1,12 @@
 """connection.py SOURCE SITE download|quiet: holds one TCP connection to sites.py, and prints the address and port that it is seen from.
 
 A download asks for data all the time. Each line of its input is answered with `alive`, `silent`, or `reset`. For that a quiet
-connection sends nothing unless the line is `ask`, so it is `silent` until a reset comes by itself."""
+connection sends nothing unless the line is `ask`, so it is `silent` until a reset comes by itself. The line `count`
+is answered with the bytes that have come."""
 
 import select
 import socket
+import struct
 import sys
 import time
 
@@ -27,6 +29,11 @@ def exchange(connection: socket.socket, line: bytes, timeout_s: float) -> str:
     return "silent"
 
 
+def bytes_received(connection: socket.socket) -> int:
+    at = 128  # tcpi_bytes_received of struct tcp_info
+    return int(struct.unpack_from("Q", connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, at + 8), at)[0])
+
+
 def main(source: str, site: str, kind: str) -> None:
     connection = socket.create_connection((site, 7), 20, (source, 0))
     connection.sendall(b"hello\n")
@@ -38,6 +45,9 @@ def main(source: str, site: str, kind: str) -> None:
             state = exchange(connection, LONG_LINE, 0.2)
         if not (line := sys.stdin.readline()):
             return
+        if line == "count\n":
+            print(bytes_received(connection), flush=True)
+            continue
         if state != "reset":
             state = exchange(connection, b"?\n", 5) if kind == "download" or line == "ask\n" else exchange(connection, b"", 0)
         print(state, flush=True)

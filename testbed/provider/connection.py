@@ -16,6 +16,10 @@ class Connection:
         self._program.tell("ask" if asks else "")
         return self._program.line().strip()
 
+    def received(self) -> int:
+        self._program.tell("count")
+        return int(self._program.line())
+
     def is_alive(self) -> bool:
         return self.state(asks=True) == "alive"
 

@@ -18,8 +18,9 @@ from testbed.report import Report
 # More addresses of the host `subscriber`: enough for both NATs to have some.
 KID = Addresses("10.1.0.8", "2001:db8:100::8")
 RESIDENTS = [*SUBSCRIBER, *KID, "10.1.0.9", "10.1.0.10", "10.1.0.11"]
-# A subscriber whose only traffic is that of an event.
+# Subscribers whose only traffic is that of an event.
 DEBTOR = Addresses("10.1.0.12", "2001:db8:100::12")
+SAVER = Addresses("10.1.0.13", "2001:db8:100::13")
 # A site that events block and open again.
 NEWS = Addresses("192.0.2.77", "2001:db8:f::77")
 # No outcome is judged by its time: this only ends the wait for one that does not come. A known failure is waited for briefly.
@@ -46,7 +47,8 @@ def reference_file() -> ClusterFile:
     for border in ("border1", "border2"):  # so that whatever gets past the NAT has a way, in both directions
         file.attachment(border)["bgp"]["announce"].append("10.1.0.0/24")
     file.link("transit")["hosts"][0]["loopback"] += NEWS
-    file.link("access")["hosts"][0]["addresses"] = [f"{address}/{64 if ':' in address else 24}" for address in (*RESIDENTS, *DEBTOR)]
+    file.link("access")["hosts"][0]["addresses"] = [f"{address}/{64 if ':' in address else 24}"
+                                                    for address in (*RESIDENTS, *DEBTOR, *SAVER)]
     return file
 
 

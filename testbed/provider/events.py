@@ -8,8 +8,9 @@ from collections.abc import Iterator
 from testbed import Failure, eventually
 from testbed.access import DhcpClient, account
 from testbed.provider.connection import Connection
-from testbed.provider.day import DEBTOR, KID, NEWS, TIMEOUT_S, Day, Event
+from testbed.provider.day import DEBTOR, KID, NEWS, SAVER, TIMEOUT_S, Day, Event
 from testbed.provider.network import ADULT, GOOD, SUBSCRIBER, birdc
+from testbed.provider.plans import SLOW, SLOW_KBPS, await_plan, exceed_slow_plan
 
 NODES = ("sub1", "border1", "dc1", "store3", "sub2", "border2", "dc2")
 
@@ -111,6 +112,26 @@ def suspend(day: Day) -> Iterator[None]:
 
 
 @contextlib.contextmanager
+def give_faster_plan(day: Day) -> Iterator[None]:
+    """During two downloads, one in each IP version, which share the plan."""
+    glocal = day.lab.glocal
+    glocal("set", "plan", "basic", "--down", SLOW, "--up", "unlimited")
+    glocal("set", "add", "basic", *SAVER, "--label", "sue")
+    await_plan(day.lab, "sue", SLOW_KBPS)
+    downloads = [Connection(day.lab, source) for source in SAVER]
+    day.find("the downloads keep to their plan", ["they are faster"] if exceed_slow_plan(downloads) else [])
+    glocal("set", "add", "basic", *SAVER, "--label", "sue", "--down", "100M", "--up", "20M")
+    eventually(lambda: exceed_slow_plan(downloads), "the same downloads get faster", TIMEOUT_S)
+    received = sum(each.received() for each in downloads)
+    for each in downloads:
+        each.end()
+    yield
+    eventually(lambda: sum(one["down_bytes"] for one in glocal.json("subscriber", "usage", "sue")["usage"]) >= received,
+               "they are in the subscriber's usage", TIMEOUT_S)
+    glocal("set", "delete", "basic")
+
+
+@contextlib.contextmanager
 def laptop_stays(day: Day) -> Iterator[None]:
     """A kid's, with a lease and an address by SLAAC. The broadband gateway tells one datacentre of its start, the other of its stop."""
     def tell(node: str, status: str) -> None:
@@ -182,6 +203,7 @@ def fault_of(fault: str, node: str) -> Event:
 EVENTS = {event.name: event for event in (
     Event("block a site by a set", block_by_set), Event("block a site by a service", block_by_service),
     Event("block a site at the firewalls", block_at_firewalls), Event("suspend a subscriber", suspend),
+    Event("give a subscriber a faster plan", give_faster_plan),
     Event("lose the Internet", lose_the_internet, is_outage=True), Event("lose the store", lose_the_store, is_outage=True),
     *(fault_of(fault, node) for fault in FAULTS for node in NODES))}
 VISITORS = ("laptop", "home")

@@ -224,6 +224,7 @@ void story::excuse() {
         it.tuple.protocol == ip_protocol::tcp && !has_three_tuples() ? flow.established_timeout : flow.idle_timeout;
     const bool fails_open = users.services.at(it.service).front().on_store_loss == model::fallback::pass;
     it.may_pass |= is_out(rules_of(it.service)) || (fails_open && is_out(rows));
+    it.changes_service = is_out(handover_of(it.service));
     it.is_unknown_in_store |= it.is_unknown_at_server && is_out(rows);
     if (it.roamed && it.answered > *it.roamed + 1s && !is_out(rows))
       it.roamed.reset();
@@ -608,10 +609,11 @@ void story::change_service() {
   edit_descriptor<model::service>(model::keys::service(any_service().name), [&](auto& row) { give_chain(row); });
 }
 
-/// It takes the new flows of another one, for as long as it is there.
+/// It takes the flows of another one, for as long as it is there.
 void story::add_or_remove_service() {
   auto more = any_service();
   const auto key = model::keys::service("more-" + more.name);
+  put_out(handover_of(more.name));
   if (dice_.chance(0.5)) {
     tell("{} goes", key);
     (void)cluster.edit_catalogue({{key, ""}});

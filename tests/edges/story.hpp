@@ -27,6 +27,7 @@ private:
   inline static const std::string rows = "rows";
   [[nodiscard]] static std::string flows_of(const std::string& edge) { return "flows of " + edge; }
   [[nodiscard]] static std::string rules_of(const std::string& service) { return "rules of " + service; }
+  [[nodiscard]] static std::string handover_of(const std::string& service) { return "handover of " + service; }
 
   template <class... Values>
   void tell(fmt::format_string<Values...> what, Values&&... values) const {

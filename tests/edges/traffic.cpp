@@ -315,9 +315,17 @@ void traffic::judge(packet& arrived) {
   }
   if (std::ranges::any_of(it.instances, is_lost)) // it may have been overtaken by one that took the new way
     it.is_excused_until = std::max(it.is_excused_until, cluster->now());
+  // docs/subscribers.md, "Running flows": by the same classes it keeps its instances, unless one has zones.
+  const auto& all = cluster->config.vnf_classes;
+  const auto has_zones = [&](const std::string& name) {
+    const auto its = std::ranges::find(all, name, &model::vnf_class::name);
+    return its->rewrites && its->tenants.size() != 1;
+  };
+  if (const auto before = std::exchange(it.classes, classes);
+      it.changes_service && (before != classes || std::ranges::any_of(classes, has_zones)))
+    it.is_excused_until = std::max(it.is_excused_until, cluster->now());
   const bool is_excused =
       it.is == phase::opening || it.is == phase::over || it.may_pass || it.heard <= it.is_excused_until;
-  const auto& all = cluster->config.vnf_classes;
   // The flow itself may be forgotten. Then its way is still to be chosen.
   const bool is_undecided = may_have_passed && is_excused;
   if (is_undecided)

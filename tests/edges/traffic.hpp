@@ -44,6 +44,8 @@ struct connection {
   std::chrono::milliseconds is_excused_until{0};
   /// It has lived while its service was gone, or let flows pass for want of the store.
   bool may_pass = false;
+  /// Another service takes its flow, which is ended and begins anew if it can't follow.
+  bool changes_service = false;
   /// The server's edge has lost its entries, and no packet of the client has come since to make them anew.
   bool is_unknown_at_server = false;
   /// Meanwhile its row may have been missing, so that edge may take the server's packets for replies without a row.
@@ -51,6 +53,8 @@ struct connection {
 
   /// The classes that it has crossed and must, each with the memory of its function if it is stateful.
   std::string way{};
+  /// All classes that it has crossed.
+  std::vector<std::string> classes{};
   /// Those functions that have one.
   std::vector<std::string> instances{};
   /// They carry sessions, and one may have handed it on with the store's help.

@@ -101,6 +101,7 @@ caf::behavior switch_agent::make_behavior() {
       },
       [this](const flows_taken& outcome) { follow(outcome); },
       [this](const end_flows& order) { commands_.submit(order); },
+      [this](const set_meters& order) { commands_.submit(order); },
       [this](const begin_trace& wanted) { return traces_.begin(wanted); },
       [this](const end_trace& which) { traces_.end(which); },
       [this](const foretell_packet& question) { return simulator_.foretell(question); },

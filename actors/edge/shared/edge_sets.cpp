@@ -1,5 +1,7 @@
 #include "actors/edge/shared/edge_sets.hpp"
 
+#include "actors/model/subscriber_keys.hpp"
+
 #include <utility>
 
 namespace glocal::actors {
@@ -20,15 +22,48 @@ std::string edge_sets::label_at(model::tenant_id tenant, const ip_address& addre
                                 members::label_history::time_point when) const {
   const std::lock_guard lock{mutex_};
   for (const auto& [name, held] : sets_) {
-    if (!held.members || !uses_)
-      continue;
-    if (const auto use = uses_->find(name); use == uses_->end() ? tenant != 0 : !use->second.tenants.contains(tenant))
+    if (!held.members || !has_subscribers(name, tenant))
       continue;
     const std::lock_guard of_members{held.members->mutex};
     if (auto label = held.members->former_labels.label_at(held.members->list, address, when); !label.empty())
       return label;
   }
   return {};
+}
+
+bool edge_sets::has_subscribers(const std::string& name, model::tenant_id tenant) const {
+  if (!uses_)
+    return false;
+  if (model::own_sets::is_one(name))
+    return name == model::own_sets::of_accounting(tenant) || name == model::own_sets::of_leases(tenant);
+  const auto use = uses_->find(name);
+  return use == uses_->end() ? tenant == 0 : use->second.tenants.contains(tenant);
+}
+
+std::optional<subscriber_sets> edge_sets::of_subscribers(model::tenant_id tenant) const {
+  const std::lock_guard lock{mutex_};
+  if (!uses_ || !is_listed_)
+    return {};
+  subscriber_sets out;
+  for (const auto& [name, held] : sets_) {
+    if (!has_subscribers(name, tenant))
+      continue;
+    if (held.members)
+      out.read.emplace_back(name, held.members);
+    else
+      out.has_unread = true;
+  }
+  return out;
+}
+
+void edge_sets::on_records(record_listener listener) {
+  const std::lock_guard lock{mutex_};
+  on_records_ = std::move(listener);
+}
+
+void edge_sets::note_changed_records(std::span<const std::string_view> keys) {
+  const std::lock_guard lock{mutex_};
+  on_records_(keys);
 }
 
 std::optional<dataplane::set_questions> edge_sets::questions(const model::match_sets& named) const {
@@ -90,6 +125,7 @@ void edge_sets::use(set_uses uses) {
     return;
   uses_ = std::move(uses);
   on_use_();
+  on_records_({});
 }
 
 std::optional<set_uses> edge_sets::uses() const {
@@ -115,6 +151,7 @@ void edge_sets::list(const std::set<std::string>& names) {
     sets_.try_emplace(name);
   ++version_.tables;
   on_change_();
+  on_records_({});
 }
 
 void edge_sets::put(const std::string& name, std::shared_ptr<const dataplane::member_table> table,
@@ -123,6 +160,7 @@ void edge_sets::put(const std::string& name, std::shared_ptr<const dataplane::me
   const std::lock_guard lock{mutex_};
   std::swap(sets_[name], former);
   tell_of(name, version_.tables);
+  on_records_({});
 }
 
 void edge_sets::erase(const std::string& name) {
@@ -130,6 +168,7 @@ void edge_sets::erase(const std::string& name) {
   const std::lock_guard lock{mutex_};
   if ((former = sets_.extract(name)))
     tell_of(name, version_.tables);
+  on_records_({});
 }
 
 void edge_sets::note_changed_members(const std::string& name) {

@@ -15,6 +15,7 @@
 #include <map>
 #include <mutex>
 #include <set>
+#include <span>
 
 namespace glocal::actors {
 
@@ -39,10 +40,17 @@ using set_uses = std::map<std::string, set_use>;
 /// `set=kids,destination_set=blocked`; exceptions are counted.
 [[nodiscard]] std::string text_of(const model::match_sets& named);
 
+/// The sets whose members are one tenant's subscribers, in the order in which their labels count.
+struct subscriber_sets {
+  std::vector<std::pair<std::string, std::shared_ptr<const shared_members>>> read;
+  bool has_unread = false;
+};
+
 class edge_sets {
 public:
   /// The label of the longest prefix around `address`, in the first set that has one; else empty. The sets are those
-  /// that the tenant's services name, and for tenant 0 also those that no service names. Cost: about 1 us for each set.
+  /// that the tenant's services name, its own_sets, and for tenant 0 also those that no service names. Cost: about 1 us
+  /// for each set.
   [[nodiscard]] std::string label_of(model::tenant_id tenant, const ip_address& address) const {
     return label_at(tenant, address, members::label_history::time_point::max());
   }
@@ -51,6 +59,12 @@ public:
                                      members::label_history::time_point when) const;
   /// Somebody asks label_at(). Set before the sets are read.
   bool keeps_former_labels = false;
+
+  /// The same sets. Nothing until the services and the store's sets are known.
+  [[nodiscard]] std::optional<subscriber_sets> of_subscribers(model::tenant_id tenant) const;
+  /// Replaces the listener for changes of those. It gets the keys of the members; none: any may have changed.
+  using record_listener = std::function<void(std::span<const std::string_view> keys)>;
+  void on_records(record_listener listener);
 
   /// What a rule that names these sets has to ask. Nothing when one of them is empty, so that no packet fits.
   [[nodiscard]] std::optional<dataplane::set_questions> questions(const model::match_sets& named) const;
@@ -82,6 +96,8 @@ public:
   void erase(const std::string& name);
   /// The set's table has got or lost members in place.
   void note_changed_members(const std::string& name);
+  /// These members of some set have come, gone, or got another label or plan.
+  void note_changed_records(std::span<const std::string_view> keys);
 
 private:
   struct held_set {
@@ -92,6 +108,8 @@ private:
 
   /// Nothing when one of them is empty. REQUIRES: `mutex_` is held.
   [[nodiscard]] std::optional<std::vector<dataplane::set_question>> tables_of(const model::named_sets& named) const;
+  /// REQUIRES: `mutex_` is held.
+  [[nodiscard]] bool has_subscribers(const std::string& name, model::tenant_id tenant) const;
   /// Counts a change of the set, if a service uses it. REQUIRES: `mutex_` is held.
   void tell_of(const std::string& name, std::uint64_t& version);
 
@@ -101,6 +119,7 @@ private:
   bool is_listed_ = true;
   versions version_;
   std::function<void()> on_change_ = [] {}, on_use_ = [] {};
+  record_listener on_records_ = [](auto) {};
 };
 
 } // namespace glocal::actors

@@ -312,6 +312,7 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::packet_in_batch)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::flows_ended)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::flows_to_take)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::flows_taken)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::dataplane::set_meters)
 /// To the switch agent, and to the session keeper.
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::dataplane::end_flows)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::flows_translated)

@@ -1,17 +1,19 @@
 #pragma once
 // The maps of the kernel's program (tc_program.bpf.c), as it and the edge see them. C, for both.
 //
-// `entries` and `control` are mapped into the edge's memory, so an lcore changes them without a system call. An entry
+// `entries`, `meters` and `control` are mapped into the edge's memory, so an lcore changes them without a system call. An entry
 // is in one of the `tc_ways` slots from its hash's bucket on. Its writer makes `version` odd meanwhile, and a reader
 // that finds it odd or changed has missed.
 
 // NOLINTBEGIN(modernize-*,cppcoreguidelines-*,performance-enum-size): it is C.
 
+#include "dataplane/southbound/subscriber_meter.h"
+
 #include <linux/types.h>
 
 enum {
   /// Rises with every change of this file: a process takes over only maps that it can read.
-  tc_layout = 2,
+  tc_layout = 3,
   tc_ways = 4,
   /// Paths share these by their ids; the first is for traffic of no service.
   tc_guards = 4096,
@@ -65,8 +67,10 @@ struct tc_entry {
   union tc_key key;
   struct tc_action action;
   /// The program's to write, in a cache line of their own.
-  __u64 packets, ip_bytes;
-  __u64 unused[6];
+  __u64 packets, ip_bytes, policed;
+  /// As offload_action::meters.
+  __u32 meters[2];
+  __u64 unused[4];
 };
 
 struct tc_lease {

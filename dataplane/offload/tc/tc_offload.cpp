@@ -35,7 +35,7 @@ std::uint64_t monotonic_now_ns() noexcept {
 
 expected<std::unique_ptr<tc_offload>, std::string> tc_offload::open(const settings& wanted) {
   const auto entries = static_cast<std::uint32_t>(std::bit_ceil(std::max<std::size_t>(wanted.entries, tc_ways)));
-  auto program = tc_program::load(wanted.owner, entries, wanted.interfaces);
+  auto program = tc_program::load(wanted.owner, entries, wanted.meters, wanted.interfaces);
   if (!program)
     return unexpected{program.error()};
   const bool whole_frames = wanted.wants_whole_frames && (*program)->probe_whole_frames();
@@ -142,6 +142,7 @@ std::optional<offload::handle> tc_offload::slot_for(const tc_key& key, std::uint
     if (std::uint64_t free = 0; !is_inherited && taken_[slot].compare_exchange_strong(free, hash)) {
       shared(entry.packets) = 0;
       shared(entry.ip_bytes) = 0;
+      shared(entry.policed) = 0;
       return slot;
     }
   }
@@ -160,11 +161,12 @@ std::optional<offload::handle> tc_offload::put(const offload_entry& wanted) noex
   const auto guard = guard_of(wanted.path);
   const auto stamp = shared(control_.guards[guard]).load(), epoch = shared(control_.current.epoch).load();
   if (entry.hash == hash && shared(entry.epoch) == epoch && entry.guard == guard && entry.stamp == stamp &&
-      std::memcmp(&entry.action, &action, sizeof action) == 0)
+      std::memcmp(&entry.action, &action, sizeof action) == 0 && std::ranges::equal(entry.meters, wanted.action.meters))
     return slot;
   shared(entry.version) |= 1; // it is odd already where a process died while it wrote
   entry.key = key;
   entry.action = action;
+  std::ranges::copy(wanted.action.meters, entry.meters);
   entry.guard = guard;
   entry.stamp = stamp;
   entry.hash = hash;
@@ -180,7 +182,7 @@ bool tc_offload::stop(handle entry) noexcept {
 }
 
 offload_counts tc_offload::read(handle entry) const noexcept {
-  return {shared(entries_[entry].packets), shared(entries_[entry].ip_bytes)};
+  return {shared(entries_[entry].packets), shared(entries_[entry].ip_bytes), shared(entries_[entry].policed)};
 }
 
 void tc_offload::revoke(std::optional<std::uint32_t> path) noexcept {

@@ -26,6 +26,8 @@ public:
     std::size_t entries = 0;
     /// False: works as on a kernel that can't take them out of a tunnel.
     bool wants_whole_frames = true;
+    /// At least 1. Each takes 64 bytes of the kernel's memory.
+    std::uint32_t meters = 1;
   };
 
   /// @error why there is no offload, for the operator.
@@ -43,12 +45,15 @@ public:
   /// Of a port that it should serve and does not, for the operator; empty if there is none.
   [[nodiscard]] std::string trouble() const;
 
+  /// Those that actions name. They are as the former process has left them, if its entries go on.
+  [[nodiscard]] std::span<subscriber_meter> meters() const noexcept { return program_->meters(); }
+
   /// As of tc_program. These counts last as long as identity() stays the same.
   [[nodiscard]] std::uint64_t frames_left_at(unsigned ifindex) const { return program_->frames_left_at(ifindex); }
   [[nodiscard]] std::uint64_t identity() const noexcept { return control_.seed; }
 
   [[nodiscard]] offload_traits traits() const noexcept override {
-    return {.is_immediate = true, .takes_rewriters = true, .takes_ipv6_underlay = true};
+    return {.is_immediate = true, .takes_rewriters = true, .takes_ipv6_underlay = true, .takes_meters = true};
   }
   [[nodiscard]] std::size_t capacity() const noexcept override { return entries_.size(); }
   [[nodiscard]] bool serves(port_id port) const noexcept override { return links_[port].load().ifindex != 0; }

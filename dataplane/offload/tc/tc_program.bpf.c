@@ -59,6 +59,14 @@ struct {
   __uint(value_size, sizeof(struct tc_entry));
 } entries SEC(".maps");
 
+struct {
+  __uint(type, BPF_MAP_TYPE_ARRAY);
+  __uint(map_flags, BPF_F_MMAPABLE);
+  __uint(max_entries, 1); // the loader sets it
+  __uint(key_size, sizeof(__u32));
+  __uint(value_size, sizeof(struct subscriber_meter));
+} meters SEC(".maps");
+
 /// By interface index.
 struct {
   __uint(type, BPF_MAP_TYPE_PERCPU_HASH);
@@ -113,6 +121,7 @@ struct frame {
   __u8 traffic_class, tcp_flags;
   /// Of its entry, and its length when that was found.
   __u32 slot, bytes;
+  __u32 meters[2];
 };
 
 struct message {
@@ -277,6 +286,8 @@ static __always_inline struct tc_entry* find_entry(struct tc_control* state, str
       continue;
     in->action = entry->action;
     in->slot = slot;
+    in->meters[meter_up] = entry->meters[meter_up];
+    in->meters[meter_down] = entry->meters[meter_down];
     barrier();
     return READ_ONCE(entry->version) == version ? entry : NULL;
   }
@@ -471,11 +482,32 @@ static __always_inline long write_headers(struct __sk_buff* skb, struct frame* i
   return failed | push_tags(skb, action->tags);
 }
 
-static __always_inline void count(struct tc_entry* entry, const struct frame* in, __u32 segment_bytes) {
+static __always_inline __u32 segments_of(const struct frame* in, __u32 segment_bytes) {
   const __u32 payload_bytes = in->ip_bytes - in->header_bytes;
-  const __u32 packets = segment_bytes != 0 && payload_bytes != 0 ? (payload_bytes - 1) / segment_bytes + 1 : 1;
+  return segment_bytes != 0 && payload_bytes != 0 ? (payload_bytes - 1) / segment_bytes + 1 : 1;
+}
+
+static __always_inline struct subscriber_meter* meter_of(const struct frame* in, int way) {
+  return in->meters[way] != 0 ? bpf_map_lookup_elem(&meters, &in->meters[way]) : NULL;
+}
+
+static __always_inline int exceeds_plan(const struct frame* in) {
+  if ((in->meters[meter_up] | in->meters[meter_down]) == 0)
+    return 0;
+  const __u64 now_ns = bpf_ktime_get_coarse_ns();
+  return !meter_has_room(meter_of(in, meter_up), meter_up, now_ns) ||
+         !meter_has_room(meter_of(in, meter_down), meter_down, now_ns);
+}
+
+static __always_inline void count(struct tc_entry* entry, const struct frame* in, __u32 segment_bytes) {
+  const __u32 packets = segments_of(in, segment_bytes), ip_bytes = in->ip_bytes + (packets - 1) * in->header_bytes;
   __sync_fetch_and_add(&entry->packets, packets);
-  __sync_fetch_and_add(&entry->ip_bytes, payload_bytes + packets * in->header_bytes);
+  __sync_fetch_and_add(&entry->ip_bytes, ip_bytes);
+  if ((in->meters[meter_up] | in->meters[meter_down]) == 0)
+    return;
+  const __u64 now_ns = bpf_ktime_get_coarse_ns();
+  meter_charge(meter_of(in, meter_up), meter_up, ip_bytes, now_ns);
+  meter_charge(meter_of(in, meter_down), meter_down, ip_bytes, now_ns);
 }
 
 static __always_inline int leave(struct tc_device* device) {
@@ -517,6 +549,10 @@ SEC("tc") int glocal_forward(struct __sk_buff* skb) {
   struct frame* in = &work->in;
   const int is_matched = verdict == to_kernel && in->key.of.ifindex == ifindex && in->bytes == skb->len;
   struct tc_entry* entry = is_matched ? bpf_map_lookup_elem(&entries, &in->slot) : match(skb, state, in);
+  if (entry && exceeds_plan(in)) {
+    __sync_fetch_and_add(&entry->policed, segments_of(in, skb->gso_size));
+    return TC_ACT_SHOT;
+  }
   enum fate fate = entry ? check_checksum(skb, in, &work->copy) : for_lcore;
   if (fate == goes_on)
     fate = unwrap(skb, state->whole_frames, in);

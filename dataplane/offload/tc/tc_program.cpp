@@ -81,6 +81,7 @@ std::vector<tc_device> one_for_each_processor() {
 } // namespace
 
 expected<std::unique_ptr<tc_program>, std::string> tc_program::load(const std::string& owner, std::uint32_t entries,
+                                                                    std::uint32_t meters,
                                                                     const std::set<std::string>& interfaces) {
   libbpf_set_print(log_of_libbpf);
   std::unique_ptr<tc_program> made{new tc_program{owner}};
@@ -88,6 +89,7 @@ expected<std::unique_ptr<tc_program>, std::string> tc_program::load(const std::s
   if (made->object_ == nullptr)
     return unexpected{"libbpf can't read the eBPF program: " + text_of(errno)};
   bpf_map__set_max_entries(bpf_object__find_map_by_name(made->object_, "entries"), entries);
+  bpf_map__set_max_entries(bpf_object__find_map_by_name(made->object_, "meters"), meters);
   if (std::ranges::none_of(interfaces,
                            [&](const auto& name) { return made->reuse_maps_at(if_nametoindex(name.c_str())); }))
     detach(owner, interfaces);
@@ -106,7 +108,7 @@ bool tc_program::reuse_maps_at(unsigned ifindex) {
   filter_place former{owner_, ifindex};
   if (ifindex == 0 || bpf_tc_query(&former.hook, &former.filter) != 0)
     return false;
-  std::array<std::uint32_t, 4> ids{}; // of all the program's maps
+  std::array<std::uint32_t, 5> ids{}; // of all the program's maps
   bpf_prog_info program{};
   program.nr_map_ids = ids.size();
   program.map_ids = reinterpret_cast<std::uintptr_t>(ids.data());
@@ -137,10 +139,13 @@ bool tc_program::map_memory() {
     return at != MAP_FAILED ? at : nullptr;
   };
   control_ = static_cast<tc_control*>(map("control", sizeof(tc_control)));
-  const std::size_t count = bpf_map__max_entries(bpf_object__find_map_by_name(object_, "entries"));
-  if (auto* first = map("entries", count * sizeof(tc_entry)))
-    entries_ = {static_cast<tc_entry*>(first), count};
-  return control_ != nullptr && !entries_.empty();
+  const auto map_all = [&]<class Value>(const char* name, std::span<Value>& into) {
+    const std::size_t count = bpf_map__max_entries(bpf_object__find_map_by_name(object_, name));
+    if (auto* first = map(name, count * sizeof(Value)))
+      into = {static_cast<Value*>(first), count};
+    return !into.empty();
+  };
+  return control_ != nullptr && map_all("entries", entries_) && map_all("meters", meters_);
 }
 
 tc_program::~tc_program() {
@@ -148,6 +153,8 @@ tc_program::~tc_program() {
     munmap(control_, sizeof *control_);
   if (!entries_.empty())
     munmap(entries_.data(), entries_.size_bytes());
+  if (!meters_.empty())
+    munmap(meters_.data(), meters_.size_bytes());
   bpf_object__close(object_);
 }
 
@@ -214,7 +221,7 @@ std::uint64_t tc_program::frames_left_at(unsigned ifindex) const {
 }
 
 expected<tc_abilities, std::string> probe_tc() {
-  const auto loaded = tc_program::load({}, tc_ways, {});
+  const auto loaded = tc_program::load({}, tc_ways, 1, {});
   if (!loaded)
     return unexpected{loaded.error()};
   return tc_abilities{(*loaded)->probe_whole_frames()};

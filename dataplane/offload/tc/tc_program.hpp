@@ -22,10 +22,11 @@ namespace glocal::dataplane {
 class tc_program {
 public:
   /// @param owner tells its program from others on the same device. @param entries a power of two, at least tc_ways.
+  /// @param meters at least 1.
   /// @param interfaces where a former process may have left its program. If its maps are of another size or layout, it
   /// is removed from them. @error for the operator. Cost: some 20 ms.
   [[nodiscard]] static expected<std::unique_ptr<tc_program>, std::string>
-  load(const std::string& owner, std::uint32_t entries, const std::set<std::string>& interfaces);
+  load(const std::string& owner, std::uint32_t entries, std::uint32_t meters, const std::set<std::string>& interfaces);
   /// Takes the owner's program off those of the interfaces that have it.
   static void detach(const std::string& owner, const std::set<std::string>& interfaces);
   tc_program(const tc_program&) = delete;
@@ -35,6 +36,7 @@ public:
   /// The kernel reads both while they are written. All zeros, unless they are a former process's.
   [[nodiscard]] tc_control& control() const noexcept { return *control_; }
   [[nodiscard]] std::span<tc_entry> entries() const noexcept { return entries_; }
+  [[nodiscard]] std::span<subscriber_meter> meters() const noexcept { return meters_; }
 
   /// Whether this kernel lets a frame leave a tunnel before it is segmented. Cost: a system call.
   [[nodiscard]] bool probe_whole_frames() const;
@@ -55,6 +57,7 @@ private:
   bpf_object* object_ = nullptr;
   tc_control* control_ = nullptr;
   std::span<tc_entry> entries_;
+  std::span<subscriber_meter> meters_;
 };
 
 /// What this machine and this process's privileges allow.

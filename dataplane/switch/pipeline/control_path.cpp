@@ -1,6 +1,7 @@
 #include "dataplane/switch/pipeline/control_path.hpp"
 
 #include "dataplane/wire/build.hpp"
+#include "dataplane/wire/dhcp.hpp"
 #include "dataplane/wire/neighbour.hpp"
 #include "dataplane/wire/router_messages.hpp"
 
@@ -10,14 +11,14 @@ namespace glocal::dataplane {
 
 std::optional<control_path::protocol> control_path::protocol_of(const port_config& attachment, const arrival& in,
                                                                 origin from) noexcept {
-  constexpr std::uint16_t bgp_port = 179, bfd_port = 3784, dhcp4_port = 67, dhcp6_port = 547;
+  constexpr std::uint16_t bgp_port = 179, bfd_port = 3784, dhcp6_port = 547;
   constexpr std::uint8_t boot_reply = 2, relay_reply = 13;
   const auto& duties = attachment.duties;
   const auto& [source, destination, source_port, port, carried] = in.parsed.tuple;
   const bool is_ours = owns(attachment, destination);
   if (!in.parsed.is_ip() || in.parsed.is_icmp() || in.parsed.is_fragment || (!is_ours && !destination.is_multicast()))
     return {};
-  if (carried == ip_protocol::udp && port == (source.is_v4() ? dhcp4_port : dhcp6_port) &&
+  if (carried == ip_protocol::udp && port == (source.is_v4() ? dhcp::server_port : dhcp6_port) &&
       in.parsed.payload_length > 0 && std::ranges::count(duties.dhcp_servers, source.family, &ip_address::family) > 0) {
     if (load_u8(in.frame.data + in.parsed.payload_offset) != (source.is_v4() ? boot_reply : relay_reply))
       return from == origin::link ? std::optional{dhcp_request} : std::nullopt;
@@ -59,6 +60,8 @@ bool control_path::to_daemons(const port_config& attachment, arrival& in, origin
     context_.drop(in.frame, *bad);
     return true;
   }
+  if (what == dhcp_request && in.parsed.tuple.source.is_v4()) // dnsmasq adds none
+    dhcp::add_agent_option(in.frame, in.parsed, attachment.name, attachment.mtu);
   const bool is_to_group = in.parsed.tuple.destination.is_multicast();
   set_ethernet_addresses(in.frame.data, is_to_group ? destination_mac(in.frame.data) : daemons_mac, control_port_mac);
   if (in.frame.is_traced()) [[unlikely]]
@@ -70,6 +73,9 @@ bool control_path::to_daemons(const port_config& attachment, arrival& in, origin
 const port_config* control_path::from_daemons(const port_config& control, arrival& in) noexcept {
   const auto* attachment = ports_.find(control.duties.twin.value_or(no_port));
   const auto& tuple = in.parsed.tuple;
+  if (attachment != nullptr && tuple.protocol == ip_protocol::udp && tuple.destination_port == dhcp::client_port &&
+      tuple.source.is_v4() && !in.parsed.is_icmp() && !in.parsed.is_fragment)
+    dhcp::remove_agent_option(in.frame, in.parsed, attachment->name);
   if (attachment == nullptr)
     context_.drop(in.frame, drop_reason::unknown_port);
   else if (is_neighbour_message(in.parsed))

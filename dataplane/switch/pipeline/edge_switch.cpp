@@ -173,6 +173,7 @@ void edge_switch::execute(command& order) noexcept {
       self.egress_.follow_mappings();
     }
     void operator()(set_known_rlocs& it) const noexcept { self.tables_.set(it); }
+    void operator()(set_meters& it) const noexcept { self.plans_.execute(it); }
     void operator()(set_secrets& it) const noexcept { self.tables_.set(it); }
     void operator()(set_detours& it) const noexcept { self.tunnels_.set_detours(it.ways); }
     void operator()(refuse& it) const noexcept { self.slow_.execute(it); }

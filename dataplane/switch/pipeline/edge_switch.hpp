@@ -88,12 +88,13 @@ private:
   egress egress_{context_, tables_, tunnels_, link_, punts_, control_};
   rewriter_arms rewriters_{context_, tables_, flows_};
   ingress ingress_{context_, tables_, flows_, local_, control_, egress_, rewriters_};
-  offloader offloader_{context_, tables_, flows_, tunnels_, link_};
+  plan_policer plans_{context_, tables_};
+  offloader offloader_{context_, tables_, flows_, tunnels_, link_, plans_};
   flow_ender ender_{context_, tables_, flows_, link_, egress_};
-  slow_path slow_{context_, tables_, flows_, punts_, egress_, rewriters_, offloader_, ender_};
+  slow_path slow_{context_, tables_, flows_, punts_, egress_, rewriters_, offloader_, ender_, plans_};
   burst_reader reader_{context_, tables_, flows_, punts_, rewriters_, ingress_};
   burst_classifier classifier_{tables_};
-  fast_path fast_{context_, tables_, flows_, tunnels_, link_, rewriters_, reader_, ender_};
+  fast_path fast_{context_, tables_, flows_, tunnels_, link_, rewriters_, reader_, ender_, plans_};
   offload_upkeep offload_upkeep_{context_, tables_, flows_, link_, rewriters_, offloader_};
   flow_installer installer_{context_, tables_.paths(), flows_, punts_, slow_};
   flow_upkeep upkeep_{context_, tables_, flows_, punts_, slow_};

@@ -64,6 +64,18 @@ constexpr auto may_be_martian = [] {
   return from;
 }
 
+/// Has `send(query)` forward a packet that its subscribers' plans have room for, and charges them.
+template <class Ip, class Send>
+[[gnu::always_inline]] inline bool fast_path::send_within_plans(Ip ip, const forwarding_query& query,
+                                                                const Send& send) noexcept {
+  const auto meters = plans_.is_on() ? plans_.meters_of(query, tuple_of(ip)) : meter_pair{};
+  const auto ip_bytes = ip.ip_bytes();
+  if (!plans_.has_room(meters) || !send(query))
+    return false;
+  plans_.charge(meters, ip_bytes);
+  return true;
+}
+
 /// Has `send(query)` forward a packet whose entry is current, and counts it.
 template <class Ip, class Send>
 [[gnu::always_inline]] inline bool fast_path::follow_entry(Ip ip, place where, port_id rewriter_arm,
@@ -85,7 +97,7 @@ template <class Ip, class Send>
   // Before it is sent, which may give its buffer away. To note a packet twice does no harm.
   if (rewriter_arms::is_to_note(rewriter_arm, query))
     rewriters_.note(rewriter_arm, entry.flow, query, tuple_of(ip), tcp_flags);
-  if (!send(query))
+  if (!send_within_plans(ip, query, send))
     return false;
   if (path != nullptr)
     cache_.count_on_path(entry, where, ip_bytes);
@@ -121,7 +133,7 @@ bool fast_path::send(const simple_arrival& in, const forwarding_query& query) no
     return false;
   take_way(in);
   way_.from = in.frame.in_port;
-  way_.route = query.path == nullptr && way_.through == action.port ? query.route : nullptr;
+  way_.route = query.path == nullptr && way_.through == action.port && !plans_.is_on() ? query.route : nullptr;
   return true;
 }
 
@@ -250,7 +262,8 @@ bool fast_path::pass(const simple_arrival& in, const eid_table::tenant_routes& r
   if (route != nullptr && route->choices) [[unlikely]]
     route = chosen(route, project(context_.config.projection, tuple_of(in.ip)));
   if (route == nullptr || route != way_.route || way_.from != in.frame.in_port || !way_.carries(in.ip))
-    return send(in, {.where = in.port.where, .route = route});
+    return send_within_plans(in.ip, {.where = in.port.where, .route = route},
+                             [&](const forwarding_query& query) { return send(in, query); });
   take_way(in);
   return true;
 }

@@ -8,15 +8,17 @@
 
 #include "dataplane/switch/pipeline/burst_reader.hpp"
 #include "dataplane/switch/pipeline/flow_ender.hpp"
+#include "dataplane/switch/pipeline/plan_policer.hpp"
 
 namespace glocal::dataplane {
 
 class fast_path {
 public:
   fast_path(switch_context& context, const forwarding_tables& tables, flow_cache& flows, tunnel_table& tunnels,
-            link_layer& link, rewriter_arms& rewriters, const burst_reader& reader, const flow_ender& ender)
+            link_layer& link, rewriter_arms& rewriters, const burst_reader& reader, const flow_ender& ender,
+            const plan_policer& plans)
       : context_{context}, tables_{tables}, ports_{tables.ports()}, cache_{flows}, flows_{flows.table()},
-        tunnels_{tunnels}, link_{link}, rewriters_{rewriters}, reader_{reader}, ender_{ender} {}
+        tunnels_{tunnels}, link_{link}, rewriters_{rewriters}, reader_{reader}, ender_{ender}, plans_{plans} {}
 
   /// Forwards the packets from number `from` on, as far as it can. @return the first that it can't, or their count.
   [[nodiscard]] std::size_t forward(const burst& packets, std::size_t from) noexcept {
@@ -61,6 +63,8 @@ private:
   template <class Ip, class Send>
   [[nodiscard]] bool follow_entry(Ip ip, place where, port_id rewriter_arm, flow_table::entry entry,
                                   const Send& send) noexcept;
+  template <class Ip, class Send>
+  [[nodiscard]] bool send_within_plans(Ip ip, const forwarding_query& query, const Send& send) noexcept;
   [[nodiscard]] bool forward_hit(const simple_arrival& in, flow_table::entry entry) noexcept;
   [[nodiscard]] bool forward_hit(const fast_packet& in, flow_table::entry entry) noexcept;
   [[nodiscard]] bool send(const simple_arrival& in, const forwarding_query& query) noexcept;
@@ -79,7 +83,7 @@ private:
   [[nodiscard]] std::size_t forward_misses(const burst& packets, std::size_t from) noexcept;
   [[nodiscard]] bool pass(const simple_arrival& in, const eid_table::tenant_routes& routes) noexcept;
 
-  // Runs of packets that go the way of the one before them.
+  // Runs of packets that go the way of the one before them. There are none where packets have to find their meters.
   [[nodiscard]] std::size_t alike_from(const burst& packets, std::size_t from) const noexcept;
   [[nodiscard]] std::size_t follow_way_hits(const burst& packets, std::size_t from) noexcept;
   [[nodiscard]] std::size_t follow_way_misses(const burst& packets, std::size_t from,
@@ -98,6 +102,7 @@ private:
   rewriter_arms& rewriters_;
   const burst_reader& reader_;
   const flow_ender& ender_;
+  const plan_policer& plans_;
   shared_way way_;
 };
 

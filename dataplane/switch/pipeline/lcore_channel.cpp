@@ -31,6 +31,9 @@ struct validity {
   }
   bool operator()(const set_mappings& order) const noexcept { return order.table != nullptr; }
   bool operator()(const set_known_rlocs& order) const noexcept { return order.table != nullptr; }
+  bool operator()(const set_meters& order) const noexcept {
+    return order.addresses == nullptr || !order.meters.empty();
+  }
   bool operator()(const set_secrets& order) const noexcept { return order.secrets.sent != 0; }
   bool operator()(const set_detours& order) const noexcept {
     return std::ranges::all_of(order.ways, [](const detour& way) {

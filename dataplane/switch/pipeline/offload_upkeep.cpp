@@ -16,8 +16,8 @@ bool is_one_of(const command& order) noexcept {
 } // namespace
 
 void offload_upkeep::prepare_for(const command& order) noexcept {
-  if (back_end_ == nullptr ||
-      is_one_of<refuse, disown_flow, list_flows, list_paths, barrier, send_check, probe, stop_trace, list_usage>(order))
+  if (back_end_ == nullptr || is_one_of<refuse, disown_flow, list_flows, list_paths, barrier, send_check, probe,
+                                        stop_trace, list_usage, set_meters>(order))
     return;
   const bool may_review = back_end_->traits().is_immediate;
   if (const auto* changed = std::get_if<set_path>(&order))
@@ -143,14 +143,17 @@ bool offload_upkeep::has_its_neighbour(const offloaded_exit& out) noexcept {
   return neighbour != nullptr && *neighbour == out.next_hop_mac;
 }
 
-/// Whether the entry is right by the mappings and rules of now. Of an offload that is not immediate, new rules have
-/// revoked those that they may concern.
+/// Whether the entry is right by the mappings, rules and meters of now. Of an offload that is not immediate, new rules
+/// have revoked those that they may concern.
 bool offload_upkeep::review(std::uint32_t index, const offloaded_step& step) noexcept {
   const bool is_immediate = back_end_->traits().is_immediate;
   const bool has_new_eids = step.eid_generation != tables_.eid_generation();
   const bool has_new_rules = is_immediate && step.rules_generation != tables_.rules_generation();
-  if (!has_new_eids && !has_new_rules)
+  const bool has_new_meters = step.meters_generation != maker_.meters_generation();
+  if (!has_new_eids && !has_new_rules && !has_new_meters)
     return true;
+  if (has_new_meters && maker_.meters_for(step, tuple_of(step)) != step.out.meters)
+    return false;
   if (has_new_eids && !leaves_as_before(step)) {
     if (!is_immediate && ++misrouted_ == most_stopped_singly)
       back_end_->revoke_all();
@@ -158,7 +161,7 @@ bool offload_upkeep::review(std::uint32_t index, const offloaded_step& step) noe
   }
   if (has_new_rules && cache_.table()[step.flow].what == flow::kind::by_eid && !still_passes(step))
     return false;
-  offloaded_.confirm(index, tables_.eid_generation(), tables_.rules_generation());
+  offloaded_.confirm(index, tables_.eid_generation(), tables_.rules_generation(), maker_.meters_generation());
   return true;
 }
 

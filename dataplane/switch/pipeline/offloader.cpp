@@ -123,7 +123,8 @@ void offloader::put(const sighting& seen, flow_table::entry entry) noexcept {
                       .in = in,
                       .out = {},
                       .eid_generation = tables_.eid_generation(),
-                      .rules_generation = tables_.rules_generation()};
+                      .rules_generation = tables_.rules_generation(),
+                      .meters_generation = plans_.generation()};
   const auto action = finish(step, match.tuple);
   if (!action)
     return;
@@ -152,6 +153,12 @@ std::optional<offload_action> offloader::finish(offloaded_step& step, const five
                                  encapsulate(wanted, tuple, action, out);
   if (!has_way || !back_end_->serves(out.port))
     return std::nullopt;
+  const auto meters = meters_for(step, tuple);
+  if (!meters)
+    return std::nullopt;
+  out.meters = *meters;
+  if (traits_.takes_meters)
+    action.meters = plans_.indices_of(out.meters);
   if (out.next_hop) {
     const auto* neighbour = link_.find_ready(out.port, *out.next_hop);
     if (neighbour == nullptr)
@@ -167,6 +174,11 @@ std::optional<offload_action> offloader::finish(offloaded_step& step, const five
   if (query.hop() != nullptr)
     action.hop = static_cast<std::uint16_t>(static_cast<unsigned>(step.step.way) << 8 | step.step.position);
   return action;
+}
+
+std::optional<meter_pair> offloader::meters_for(const offloaded_step& step, const five_tuple& tuple) const noexcept {
+  const auto out = plans_.meters_of(step.in.where, step.out.port, tuple);
+  return traits_.takes_meters || !plan_policer::has_plan(out) ? std::optional{out} : std::nullopt;
 }
 
 bool offloader::deliver(const forwarding_action& wanted, const five_tuple& tuple, offload_action& action,

@@ -8,6 +8,7 @@
 
 #include "dataplane/switch/pipeline/burst.hpp"
 #include "dataplane/switch/pipeline/link_layer.hpp"
+#include "dataplane/switch/pipeline/plan_policer.hpp"
 
 namespace glocal::dataplane {
 
@@ -26,10 +27,10 @@ public:
   };
 
   offloader(switch_context& context, const forwarding_tables& tables, flow_cache& flows, tunnel_table& tunnels,
-            link_layer& link)
+            link_layer& link, const plan_policer& plans)
       : context_{context}, back_end_{context.config.offloads_to},
         traits_{back_end_ != nullptr ? back_end_->traits() : offload_traits{}}, tables_{tables}, cache_{flows},
-        offloaded_{flows.table().offloaded()}, tunnels_{tunnels}, link_{link} {}
+        offloaded_{flows.table().offloaded()}, tunnels_{tunnels}, link_{link}, plans_{plans} {}
 
   /// From the packets that are about to take the fast path.
   /// REQUIRES: the burst is matched, and none of its packets has been forwarded.
@@ -55,6 +56,10 @@ public:
   [[nodiscard]] std::optional<offload_action> finish(offloaded_step& step, const five_tuple& tuple) noexcept;
   /// REQUIRES: as of finish().
   [[nodiscard]] forwarding_query query_of(const offloaded_step& step) const noexcept;
+  /// The meters of the step's packets; nothing if the offload can't apply them.
+  [[nodiscard]] std::optional<meter_pair> meters_for(const offloaded_step& step,
+                                                     const five_tuple& tuple) const noexcept;
+  [[nodiscard]] std::uint32_t meters_generation() const noexcept { return plans_.generation(); }
 
 private:
   void learn_from(const burst& packets) noexcept;
@@ -76,6 +81,7 @@ private:
   offload_table& offloaded_;
   tunnel_table& tunnels_;
   link_layer& link_;
+  const plan_policer& plans_;
 };
 
 } // namespace glocal::dataplane

@@ -55,6 +55,8 @@ bool slow_path::follow_entry(arrival& in, flow_table::entry entry) noexcept {
                                  flow.routes[static_cast<std::size_t>(step.way)]};
     if (flow.has_ended()) [[unlikely]]
       return ender_.answer(in, entry.flow, query);
+    if (drops_by_plan(in, query))
+      return true;
     cache_.lifetimes().touch(entry.flow, in.parsed.ip_total_length, in.parsed.tcp_flags, step.way);
     if (path != nullptr && !egress_.leaves_to_twin(in, query))
       cache_.count_on_path(entry, in.where, in.parsed.ip_total_length);
@@ -116,6 +118,21 @@ bool slow_path::answers_ended_flow(arrival& in) noexcept {
   return ender_.answer(in, index, {in.where, nullptr, {way, 0}, tables_.route_of(in)});
 }
 
+/// Or else charges its subscribers.
+bool slow_path::drops_by_plan(const arrival& in, const forwarding_query& query) noexcept {
+  if (!plans_.is_on()) [[likely]]
+    return false;
+  auto meters = plans_.meters_of(query, in.parsed.tuple);
+  if (meters[meter_down] != nullptr && egress_.leaves_to_twin(in, query))
+    meters[meter_down] = nullptr;
+  if (!plans_.has_room(meters)) {
+    context_.drop(in.frame, drop_reason::plan_policed);
+    return true;
+  }
+  plans_.charge(meters, in.parsed.ip_total_length);
+  return false;
+}
+
 /// False when it may not come in here, or its connection is on no path here.
 bool slow_path::admit(arrival& in, bool is_just_decided) noexcept {
   const auto* source = tables_.attached_source(in);
@@ -161,6 +178,8 @@ void slow_path::join_path(arrival& in) noexcept {
     if (in.frame.is_traced()) [[unlikely]]
       context_.trace.installed(in.frame, entry_kind::on_path);
     const forwarding_query query{in.where, &found.program, *step, tables_.route_of(in)};
+    if (drops_by_plan(in, query))
+      return release_displaced();
     const auto* initiator =
         in.is_reply ? query.route : tables_.eids().lookup(in.where.tenant(), in.parsed.tuple.source);
     if (is_metered(found.program, in.where, *step, initiator) && !egress_.leaves_to_twin(in, query))
@@ -177,6 +196,8 @@ void slow_path::pass(arrival& in, bool with_entry, const std::optional<rule_outc
   // What an attachment refuses takes no room in the table.
   if (with_entry && !resolve(tables_, {.where = in.where, .route = route}).is_drop(drop_reason::unmatched))
     cache_.passing().install(in, route, despite);
+  if (drops_by_plan(in, {.where = in.where, .route = route, .counts_as_matched = in.counts_as_matched}))
+    return;
   egress_.forward_by_eid(in, route);
   offloader_.learn_if_syn(in);
 }

@@ -13,9 +13,9 @@ namespace glocal::dataplane {
 class slow_path {
 public:
   slow_path(switch_context& context, forwarding_tables& tables, flow_cache& flows, punt_path& punts, egress& out,
-            rewriter_arms& rewriters, offloader& offloads, flow_ender& ender)
+            rewriter_arms& rewriters, offloader& offloads, flow_ender& ender, const plan_policer& plans)
       : context_{context}, tables_{tables}, cache_{flows}, flows_{flows.table()}, punts_{punts}, egress_{out},
-        rewriters_{rewriters}, offloader_{offloads}, ender_{ender} {}
+        rewriters_{rewriters}, offloader_{offloads}, ender_{ender}, plans_{plans} {}
 
   /// @param entry what the table has for it. @param answer what the classifier has said of it, if it was asked.
   void process(arrival& in, flow_table::entry entry, classifier_answer answer = {}) noexcept {
@@ -38,6 +38,7 @@ private:
   void miss(arrival& in, classifier_answer answer = {}) noexcept;
   [[nodiscard]] bool admit(arrival& in, bool is_just_decided) noexcept;
   [[nodiscard]] bool answers_ended_flow(arrival& in) noexcept;
+  [[nodiscard]] bool drops_by_plan(const arrival& in, const forwarding_query& query) noexcept;
   void join_path(arrival& in) noexcept;
   void pass(arrival& in, bool with_entry, const std::optional<rule_outcome>& despite) noexcept;
 
@@ -50,6 +51,7 @@ private:
   rewriter_arms& rewriters_;
   offloader& offloader_;
   flow_ender& ender_;
+  const plan_policer& plans_;
 };
 
 } // namespace glocal::dataplane

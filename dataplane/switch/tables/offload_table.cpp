@@ -6,8 +6,9 @@
 namespace glocal::dataplane {
 
 offload_table::offload_table(offload* back_end, std::span<flow> flows, std::span<flow_tally> tallies, counters& counted)
-    : back_end_{back_end}, is_immediate_{back_end != nullptr && back_end->traits().is_immediate}, flows_{flows},
-      tallies_{tallies}, counted_{counted}, records_{back_end != nullptr ? back_end->capacity() : 0},
+    : back_end_{back_end}, is_immediate_{back_end != nullptr && back_end->traits().is_immediate},
+      takes_meters_{back_end != nullptr && back_end->traits().takes_meters}, flows_{flows}, tallies_{tallies},
+      counted_{counted}, records_{back_end != nullptr ? back_end->capacity() : 0},
       of_handle_(records_.capacity(), none), first_of_flow_(back_end != nullptr ? flows.size() : 0, none) {}
 
 void offload_table::put(const offload_entry& entry, const offloaded_step& step) noexcept {
@@ -57,6 +58,10 @@ std::uint64_t offload_table::collect(std::uint32_t index) noexcept {
   auto& known = records_[index];
   const auto total = back_end_->read(known.handle);
   const offload_counts news{total.packets - known.counted.packets, total.ip_bytes - known.counted.ip_bytes};
+  if (const auto policed = total.policed - std::exchange(known.counted.policed, total.policed); policed != 0) {
+    counted_.ports[known.step.in.port].rx_packets.add(policed);
+    counted_.drops[static_cast<std::size_t>(drop_reason::plan_policed)].add(policed);
+  }
   if (news.packets == 0)
     return now_ns_ - known.used_ns;
   known.counted = total;
@@ -73,6 +78,9 @@ std::uint64_t offload_table::collect(std::uint32_t index) noexcept {
     if (step.is_tcp && is_immediate_) // an entry takes no segment without ACK
       used.tcp_state |= static_cast<std::uint8_t>(flow::sent_ack << static_cast<unsigned>(step.step.way));
   }
+  if (!takes_meters_)
+    for (const auto way : {meter_up, meter_down})
+      meter_charge(step.out.meters[way], way, news.ip_bytes, now_ns_);
   const auto frame_bytes = [&](std::size_t header_bytes) {
     return news.ip_bytes + news.packets * (ethernet_header_bytes + header_bytes);
   };

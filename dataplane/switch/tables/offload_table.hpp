@@ -8,6 +8,7 @@
 
 #include "dataplane/offload/offload.hpp"
 #include "dataplane/southbound/counters.hpp"
+#include "dataplane/southbound/subscriber_meter.h"
 #include "dataplane/switch/tables/flow.hpp"
 #include "dataplane/switch/tables/flow_program.hpp"
 
@@ -25,6 +26,9 @@ inline void count_step(path_counters& on, place where, path_step step, offload_c
     on.bytes[static_cast<std::size_t>(step.way)].add(passed.ip_bytes);
   }
 }
+
+/// Of a packet's sender and of its receiver, by meter_up and meter_down; null where that is no subscriber here.
+using meter_pair = std::array<subscriber_meter*, 2>;
 
 /// How an entry's packets come in.
 struct offloaded_entrance {
@@ -49,6 +53,7 @@ struct offloaded_exit {
   mac_address next_hop_mac{};
   /// Of the tunnel, if there is one.
   ip_address rloc{};
+  meter_pair meters{};
 
   bool operator==(const offloaded_exit&) const = default;
 };
@@ -63,8 +68,8 @@ struct offloaded_step {
   bool is_tcp = false;
   offloaded_entrance in;
   offloaded_exit out;
-  /// Of the EID table and the rules by which it was last found to be right.
-  std::uint32_t eid_generation = 0, rules_generation = 0;
+  /// Of the EID table, the rules and the meters by which it was last found to be right.
+  std::uint32_t eid_generation = 0, rules_generation = 0, meters_generation = 0;
 };
 
 class offload_table {
@@ -110,7 +115,9 @@ public:
     return records_[index].what == state::forwarding ? &records_[index].step : nullptr;
   }
   /// The entry is right by these generations, too.
-  void confirm(std::uint32_t index, std::uint32_t eid_generation, std::uint32_t rules_generation) noexcept {
+  void confirm(std::uint32_t index, std::uint32_t eid_generation, std::uint32_t rules_generation,
+               std::uint32_t meters_generation) noexcept {
+    records_[index].step.meters_generation = meters_generation;
     records_[index].step.eid_generation = eid_generation;
     records_[index].step.rules_generation = rules_generation;
   }
@@ -143,7 +150,7 @@ private:
   void unlink(std::uint32_t index) noexcept;
 
   offload* const back_end_;
-  const bool is_immediate_;
+  const bool is_immediate_, takes_meters_;
   const std::span<flow> flows_;
   const std::span<flow_tally> tallies_;
   counters& counted_;

@@ -157,6 +157,8 @@ std::string store_problems(const std::vector<answer>& answers) {
     out += "Edges keep what they had. Restore a backup, apply or load them again, or run 'glocal store accept'.\n";
   if (const auto names = names_in("missing_sets"); !names.empty())
     out += "Services name these sets, which do not exist and so match nothing: " + names + '\n';
+  if (const auto names = names_in("out_of_meters"); !names.empty())
+    out += "These edges have more subscribers than flow.capacity, so some have no plan and no usage: " + names + '\n';
   return out;
 }
 

@@ -19,14 +19,27 @@ struct set_options {
   std::vector<std::string> members;
   /// For each of `members`.
   std::string label;
+  /// For each of `members` too, or for set_plan().
+  std::string down, up;
   bool allows_empty = false;
   /// Returns when the store has the change, and not when the edges do.
   bool skips_edges = false;
 };
 
+struct usage_options {
+  /// Empty: all subscribers; this month.
+  std::string label, period;
+  /// `total`, `down`, `up` or `label`.
+  std::string order = "total";
+  /// 0: all.
+  std::size_t top = 0;
+  bool is_csv = false;
+};
+
 /// @param verb `load`, `add` or `remove`.
 int set_send(const set_options& options, const std::string& verb);
 int set_delete(const set_options& options);
+int set_plan(const set_options& options);
 int set_list(const set_options& options);
 int set_show(const set_options& options);
 int set_export(const set_options& options);
@@ -35,6 +48,7 @@ int set_find(const set_options& options, const std::string& wanted);
 int subscriber_show(const set_options& options, const std::string& wanted);
 /// Who held the address, or what the label held, at that time.
 int subscriber_history(const set_options& options, const std::string& wanted, const std::string& time);
+int subscriber_usage(const set_options& options, const usage_options& wanted);
 int subscriber_disconnect(const set_options& options, const std::string& wanted, std::uint32_t tenant);
 
 /// The cluster's nodes, if the store answers within some seconds; else the reason is printed. A command may then wait
@@ -45,6 +59,11 @@ int subscriber_disconnect(const set_options& options, const std::string& wanted,
 /// `GET subscribers/holders` for the same, at that time.
 [[nodiscard]] store_nodes::reply find_holders(store_nodes& nodes, const std::string& wanted,
                                               std::chrono::system_clock::time_point at);
+/// `GET subscribers/usage`; as of usage_options.
+[[nodiscard]] store_nodes::reply find_usage(store_nodes& nodes, const std::string& label, const std::string& period);
+[[nodiscard]] std::string usage_table(const nlohmann::json& found);
+/// Of a plan as the API has it.
+[[nodiscard]] std::string plan_cell(const nlohmann::json& plan);
 [[nodiscard]] std::string holders_table(const nlohmann::json& found);
 [[nodiscard]] std::string members_table(const nlohmann::json& found);
 /// What each edge says of its sets. Other nodes are left out.

@@ -44,6 +44,10 @@ public:
     made->add_option("--label-column", options_->columns.label, "the column of the labels")
         ->option_text("NAME|NUMBER")
         ->needs(column);
+    for (const auto& [way, into] : {std::pair{"down", &options_->columns.down}, {"up", &options_->columns.up}})
+      made->add_option(std::string{"--"} + way + "-column", *into, std::string{"the column of the plans' rates "} + way)
+          ->option_text("NAME|NUMBER")
+          ->needs(column);
     made->add_flag("--no-wait", options_->skips_edges,
                    "return when the store has the change, without waiting for the edges");
     add_format(made, options_->how.format);
@@ -54,6 +58,31 @@ private:
   const std::shared_ptr<set_options> options_ = std::make_shared<set_options>();
   int& result_;
 };
+
+/// --down and --up.
+std::array<CLI::Option*, 2> add_rates(CLI::App& to, set_options& options) {
+  return {to.add_option("--down", options.down, "the most that a subscriber gets, such as 50M or unlimited")
+              ->option_text("RATE"),
+          to.add_option("--up", options.up, "the most that it sends")->option_text("RATE")};
+}
+
+void add_usage_command(const set_command_maker& maker, CLI::App& subscriber) {
+  const auto wanted = std::make_shared<usage_options>();
+  auto* made =
+      maker.add(subscriber, "usage", "Show the bytes that subscribers have got and sent",
+                "  glocal subscriber usage --top 10\n  glocal subscriber usage --period 2027-01 --csv > january.csv\n"
+                "  glocal subscriber usage alice",
+                [wanted](const set_options& given) { return subscriber_usage(given, *wanted); });
+  made->add_option("LABEL", wanted->label, "only this subscriber, day by day");
+  made->add_option("--period", wanted->period, "a month or a day in UTC; by default this month")
+      ->option_text("YYYY-MM[-DD]");
+  made->add_option("--sort", wanted->order, "by default the most bytes in both directions come first")
+      ->check(CLI::IsMember({"total", "down", "up", "label"}))
+      ->option_text("total|down|up|label");
+  made->add_option("--top", wanted->top, "only the first ones")->check(CLI::PositiveNumber)->option_text("COUNT");
+  add_format(made, maker.options().how.format);
+  made->add_flag("--csv", wanted->is_csv, "print CSV for a spreadsheet")->excludes("--output");
+}
 
 } // namespace
 
@@ -78,7 +107,7 @@ void add_set_commands(CLI::App& app, int& result) {
   sub->add_flag("--allow-empty", options.allows_empty, "a file without members empties the set");
 
   auto* add = maker.add_sending(
-      *set, "add", "Add members to a set, or change their labels, as one step",
+      *set, "add", "Add members to a set, or change their labels and plans, as one step",
       "  glocal set add kids 10.1.0.7 2001:db8:7::/56 --label alice\n  glocal set add kids --file new.txt");
   auto* remove = maker.add_sending(
       *set, "remove", "Remove members from a set, as one step",
@@ -92,6 +121,13 @@ void add_set_commands(CLI::App& app, int& result) {
   add->add_option("--label", options.label, "for each MEMBER, such as a subscriber's id")
       ->option_text("TEXT")
       ->excludes("--file");
+  for (auto* rate : add_rates(*add, options))
+    rate->excludes("--file");
+  sub = maker.add_named(
+      *set, "plan", "Give each subscriber in a set a rate down and up",
+      "  glocal set plan gold --down 100M --up 20M\n  glocal set plan gold --down unlimited --up unlimited", set_plan);
+  for (auto* rate : add_rates(*sub, options))
+    rate->required();
 
   add_format(maker.add(*set, "ls", "List the sets, with their sizes and services",
                        "  glocal set ls\n  glocal set ls -o json", set_list),
@@ -108,20 +144,22 @@ void add_set_commands(CLI::App& app, int& result) {
                   "  glocal set export kids > kids.txt", set_export);
   maker.add_named(*set, "delete", "Delete a set that no service names", "  glocal set delete kids", set_delete);
 
-  auto* subscriber = command(app, "subscriber", "Show what applies to one subscriber, or end its flows",
+  auto* subscriber = command(app, "subscriber", "Show a subscriber or the usage of all, or end a subscriber's flows",
                              "  glocal subscriber show 10.1.0.7");
   subscriber->require_subcommand(1);
   const auto time = std::make_shared<std::optional<std::string>>();
-  sub = maker.add(*subscriber, "show", "Show a subscriber's addresses, sets, services, instances and flows",
-                  "  glocal subscriber show 10.1.0.7\n  glocal subscriber show alice\n"
-                  "  glocal subscriber show 10.1.0.7 --at 2027-01-08T14:30:00Z",
-                  [wanted, time](const set_options& given) {
-                    return *time ? subscriber_history(given, *wanted, **time) : subscriber_show(given, *wanted);
-                  });
+  sub =
+      maker.add(*subscriber, "show", "Show a subscriber's addresses, sets, plan, usage, services, instances and flows",
+                "  glocal subscriber show 10.1.0.7\n  glocal subscriber show alice\n"
+                "  glocal subscriber show 10.1.0.7 --at 2027-01-08T14:30:00Z",
+                [wanted, time](const set_options& given) {
+                  return *time ? subscriber_history(given, *wanted, **time) : subscriber_show(given, *wanted);
+                });
   sub->add_option("ADDRESS|LABEL", *wanted, "an address, a prefix or a label")->required();
   sub->add_option("--at", *time, "who held the address then, or what the label held; local time unless it has a zone")
       ->option_text("TIME");
   add_format(sub, options.how.format);
+  add_usage_command(maker, *subscriber);
   const auto tenant = std::make_shared<std::uint32_t>(0);
   sub =
       maker.add(*subscriber, "disconnect", "End all flows of a subscriber; TCP connections are reset",

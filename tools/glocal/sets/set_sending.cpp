@@ -143,10 +143,16 @@ int set_send(const set_options& options, const std::string& verb) {
     return code;
   watch_signals();
   member_upload upload{*nodes, options.file.empty() ? "argument" : options.file};
+  const auto down = members::parse_rate(options.down), up = members::parse_rate(options.up);
+  if (!down || !up) {
+    complain(down ? up.error() : down.error());
+    return usage;
+  }
   for (std::size_t number = 0; const auto& text : options.members) {
     ++number;
-    const auto read =
-        members::each_member_of_cell(text, options.label, [&](const members::member& one) { upload.add(number, one); });
+    const auto read = members::each_member_of_cell(text, options.label, [&](const members::member& one) {
+      upload.add(number, {one.key, one.label, {*down, *up}});
+    });
     if (!read) {
       complain(read.error());
       return usage;

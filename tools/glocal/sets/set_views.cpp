@@ -1,4 +1,4 @@
-// set ls, show, find, export and delete.
+// set ls, show, find, export, plan and delete.
 
 #include "base/net.hpp"
 #include "node/config/config.hpp"
@@ -30,10 +30,10 @@ store_nodes::reply ask_for_set(store_nodes& nodes, const std::string& name) {
 }
 
 std::string sets_table(const nlohmann::json& sets) {
-  table out{{"SET", "MEMBERS", "SERVICES"}};
+  table out{{"SET", "MEMBERS", "SERVICES", "PLAN"}};
   for (const auto& set : list(sets))
     out.add({cell(at(set, {"name"})), at(set, {"exists"}) == true ? cell(at(set, {"members"})) : "never loaded",
-             list(at(set, {"services"})).empty() ? "-" : cell(at(set, {"services"}))});
+             list(at(set, {"services"})).empty() ? "-" : cell(at(set, {"services"})), plan_cell(at(set, {"plan"}))});
   return out.text();
 }
 
@@ -97,6 +97,10 @@ store_nodes::reply find_members(store_nodes& nodes, const std::string& wanted) {
   return nodes.call(std::string{"/api/v1/sets/find?"} + (parse_prefix(wanted) ? "address=" : "label=") +
                         query_value(wanted),
                     std::nullopt, true);
+}
+
+std::string plan_cell(const nlohmann::json& plan) {
+  return plan.is_object() ? members::plan_text({plan.value("down_kbps", 0U), plan.value("up_kbps", 0U)}) : "-";
 }
 
 std::string members_table(const nlohmann::json& found) {
@@ -164,6 +168,18 @@ int set_find(const set_options& options, const std::string& wanted) {
           complain(parse_prefix(wanted) ? "no set has " + wanted
                                         : "'" + wanted + "' is no address, and no member has it as its label");
         return found.empty() ? no_match : done;
+      });
+}
+
+int set_plan(const set_options& options) {
+  const auto body = nlohmann::json{{"name", options.name}, {"down", options.down}, {"up", options.up}}.dump();
+  return with_set_answer(
+      options, [&](store_nodes& nodes) { return nodes.call("/api/v1/sets/plan", body, false); },
+      [&](store_nodes&, const nlohmann::json& answer) {
+        const auto& plan = at(answer, {"plan"});
+        std::cout << "set " << options.name << (plan.is_null() ? " has no plan" : " has the plan " + plan_cell(plan))
+                  << (at(answer, {"exists"}) == true ? "" : "; it was never loaded") << '\n';
+        return done;
       });
 }
 

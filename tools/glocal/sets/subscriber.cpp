@@ -1,4 +1,4 @@
-// subscriber show and disconnect: the sets, services, instances and flows of one address or label.
+// subscriber show and disconnect: the sets, plan, usage, services, instances and flows of one address or label.
 
 #include "base/net.hpp"
 #include "tools/glocal/cells.hpp"
@@ -10,6 +10,7 @@
 #include "tools/glocal/sets/set_commands.hpp"
 #include "tools/glocal/table.hpp"
 
+#include <format>
 #include <iostream>
 #include <set>
 
@@ -76,6 +77,48 @@ expected<nlohmann::json, int> members_of_subscriber(store_nodes& nodes, const st
     return unexpected{int{no_match}};
   }
   return nlohmann::json(all);
+}
+
+/// As the edges meter it, each with `edges`. @param wanted an address or a label.
+nlohmann::json metered_subscribers(const node::cluster_state& state, const std::string& wanted) {
+  std::map<nlohmann::json, std::vector<std::string>> edges_of;
+  for (const auto& edge : ask_all(state, "/api/v1/subscribers/edge?wanted=" + query_value(wanted)))
+    for (const auto& one : list(at(edge.body, {"subscribers"})))
+      edges_of[one].push_back(edge.node);
+  auto out = nlohmann::json::array();
+  for (const auto& [one, edges] : edges_of)
+    if (one.is_object())
+      out.emplace_back(one)["edges"] = edges;
+  return out;
+}
+
+std::string plans_table(const nlohmann::json& metered) {
+  table out{{"SUBSCRIBER", "ADDRESSES", "PLAN", "EDGES"}};
+  for (const auto& one : metered)
+    out.add({cell(at(one, {"label"})), cell(at(one, {"addresses"})), plan_cell(at(one, {"plan"})),
+             cell(at(one, {"edges"}))});
+  return out.text();
+}
+
+/// Of this month and of today, for each tenant that has the label. @error an exit code.
+expected<nlohmann::json, int> recent_usage(store_nodes& nodes, const std::string& label) {
+  const auto today = std::format("{:%F}", std::chrono::system_clock::now()), month = today.substr(0, today.rfind('-'));
+  const auto reply = find_usage(nodes, label, month);
+  if (reply.status != 200)
+    return unexpected{complain_of(reply)};
+  auto out = nlohmann::json::array();
+  std::map<nlohmann::json, nlohmann::json> months;
+  for (const auto& day : list(at(reply.body, {"usage"}))) {
+    if (at(day, {"period"}) == today)
+      out.push_back(day);
+    const auto [sum, is_first] = months.try_emplace(at(day, {"tenant"}), day);
+    sum->second["period"] = month;
+    for (const auto* key : {"down_bytes", "up_bytes"})
+      sum->second[key] = day.value(key, 0ULL) + (is_first ? 0 : sum->second.value(key, 0ULL));
+  }
+  for (const auto& [tenant, sum] : months)
+    out.push_back(sum);
+  return out;
 }
 
 /// @param tenant nothing: of all.
@@ -146,8 +189,14 @@ int subscriber_show(const set_options& options, const std::string& wanted) {
   const auto paths = list_paths(state, [](const nlohmann::json&) { return true; });
   const auto services = services_of_subscriber(said_by_any(state, "catalogue"), facts);
   const auto instances = instances_of_flows(flows.records, paths.records, said_by_any(state, "instances"));
+  const auto metered = metered_subscribers(state, wanted);
+  const auto used = recent_usage(*nodes, metered.empty() ? wanted : cell(at(metered.front(), {"label"})));
+  if (!used)
+    return used.error();
   if (options.how.format == output::json)
     std::cout << dump({{"holders", facts.holders},
+                       {"subscribers", metered},
+                       {"usage", *used},
                        {"sets", *found},
                        {"services", services},
                        {"instances", instances},
@@ -156,6 +205,8 @@ int subscriber_show(const set_options& options, const std::string& wanted) {
   else {
     std::cout << (facts.holders.empty() ? "" : holders_table(facts.holders) + '\n')
               << (found->empty() ? "It is in no set.\n" : members_table(*found)) << '\n'
+              << (metered.empty() ? "" : plans_table(metered) + '\n')
+              << (used->empty() ? "" : usage_table(*used) + '\n')
               << (services.empty()
                       ? "No service takes its flows.\n"
                       : table_of_fields({"SERVICE", "TENANT", "PRIORITY"}, services, {"name", "tenant", "priority"}))
