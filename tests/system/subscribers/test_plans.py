@@ -118,7 +118,7 @@ def test_a_file_and_radius_give_plans(lab, downloads):
     await_plan(lab, "sue", 90_000)
     tell("Stop")
     await_plan(lab, "sue", 1_000_000)
-    assert all(each.is_alive() for each in downloads)
+    eventually(lambda: all(each.is_alive() for each in downloads), "both go on, once TCP has stopped backing off")
 
 
 def test_the_leases_of_one_client_are_one_subscriber(lab):
