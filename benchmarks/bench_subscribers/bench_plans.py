@@ -35,15 +35,18 @@ def usage_ratio(lab: Lab, seconds: int) -> float:
     return (by_edge() - edge) / host
 
 
-def measure_downloads(offload: str, options: argparse.Namespace) -> None:
+def measure_downloads(offload: str, delay: str, options: argparse.Namespace) -> None:
+    """`delay` is of the border's link, in each direction."""
     file = ClusterFile.shipped("subscribers")
     file["flow"]["offload"] = offload
+    if delay:
+        file.node("border")["underlay"]["delay"] = delay
     with Lab() as lab:
         lab.up(file)
         lab["web"].start("iperf3", "-s", "--logfile", "/dev/null")
         lab["web"].await_listener(5201)
         lab.glocal("set", "add", "kids", CLIENT, "--label", "alice")
-        print(f"offload {offload}: without a plan {download_mbps(lab, 1, options.seconds):.0f} Mbit/s", flush=True)
+        print(f"offload {offload}, delay {delay or 0}: without a plan {download_mbps(lab, 1, options.seconds):.0f} Mbit/s", flush=True)
         for mbps in (10, 100, 1000):
             lab.glocal("set", "plan", "kids", "--down", f"{mbps}M", "--up", f"{mbps}M")
             one, eight = (download_mbps(lab, streams, options.seconds) / mbps for streams in (1, 8))
@@ -77,8 +80,8 @@ def main() -> None:
     parser.add_argument("--seconds", type=int, default=4, help="of each measurement (%(default)s)")
     parser.add_argument("--subscribers", type=int, default=100_000, help="(%(default)s)")
     options = parser.parse_args()
-    for offload in ("auto", "off"):
-        measure_downloads(offload, options)
+    for offload, delay in (("auto", "5ms"), ("auto", ""), ("off", "")):
+        measure_downloads(offload, delay, options)
     measure_forwarding(options)
 
 

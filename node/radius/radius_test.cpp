@@ -285,7 +285,7 @@ TEST_CASE("a session has the rates that it has named last, until it ends") {
       {{of_vendor(14'988, 8, "0/0")}, ""},
       {{of_vendor(14'122, 7, four_bytes(2'000'000)), of_vendor(14'122, 8, four_bytes(50'000'000))}, "\tdown=50M up=2M"},
       {{attribute{11, "50000/2000"}}, "\tdown=50M up=2M"},
-      {{attribute{11, "in/out"}}, "\tdown=1M up=1M"},
+      {{attribute{11, "in/out"}}, "\tdown=3M up=3M"},
   }));
   accounting_world world;
   const auto holders = [&] { return world.lines(model::own_sets::of_accounting(0)); };

@@ -308,6 +308,23 @@ static __always_inline int may_need_device(struct __sk_buff* skb, const struct f
   return skb->gso_size != 0 || may_lack_checksum(in);
 }
 
+static __always_inline struct subscriber_meter* meter_of(const struct frame* in, int way) {
+  return in->meters[way] != 0 ? bpf_map_lookup_elem(&meters, &in->meters[way]) : NULL;
+}
+
+/// A frame of many segments needs room for all of them.
+static __always_inline int fits_plan(const struct frame* in, int way, __u64 now_ns) {
+  const struct subscriber_meter* meter = meter_of(in, way);
+  return !meter || meter_has_room(meter, way, now_ns - meter_time_of(meter, way, in->ip_bytes));
+}
+
+static __always_inline int exceeds_plan(const struct frame* in) {
+  if ((in->meters[meter_up] | in->meters[meter_down]) == 0)
+    return 0;
+  const __u64 now_ns = bpf_ktime_get_ns(); // the coarse clock would give room only once in a tick
+  return !fits_plan(in, meter_up, now_ns) || !fits_plan(in, meter_down, now_ns);
+}
+
 /// The entry to execute on the frame; NULL: it is the lcore's.
 static __always_inline struct tc_entry* match(struct __sk_buff* skb, struct tc_control* state, struct frame* in) {
   // The action is written whole, or not read.
@@ -334,6 +351,10 @@ static __always_inline struct tc_entry* match(struct __sk_buff* skb, struct tc_c
     return NULL;
   // It has come by a veth, and this kernel would leave it marked as a tunnel's.
   if (!state->whole_frames && in->key.of.outer_bytes != 0 && may_need_device(skb, in))
+    return NULL;
+  // The lcore passes the segments that fit. Dropped whole, it may be all that is in flight, and TCP would wait for its
+  // timeout, which is longer than the burst.
+  if (segment_bytes != 0 && in->key.of.protocol == IPPROTO_TCP && exceeds_plan(in))
     return NULL;
   return entry;
 }
@@ -485,18 +506,6 @@ static __always_inline long write_headers(struct __sk_buff* skb, struct frame* i
 static __always_inline __u32 segments_of(const struct frame* in, __u32 segment_bytes) {
   const __u32 payload_bytes = in->ip_bytes - in->header_bytes;
   return segment_bytes != 0 && payload_bytes != 0 ? (payload_bytes - 1) / segment_bytes + 1 : 1;
-}
-
-static __always_inline struct subscriber_meter* meter_of(const struct frame* in, int way) {
-  return in->meters[way] != 0 ? bpf_map_lookup_elem(&meters, &in->meters[way]) : NULL;
-}
-
-static __always_inline int exceeds_plan(const struct frame* in) {
-  if ((in->meters[meter_up] | in->meters[meter_down]) == 0)
-    return 0;
-  const __u64 now_ns = bpf_ktime_get_coarse_ns();
-  return !meter_has_room(meter_of(in, meter_up), meter_up, now_ns) ||
-         !meter_has_room(meter_of(in, meter_down), meter_down, now_ns);
 }
 
 static __always_inline void count(struct tc_entry* entry, const struct frame* in, __u32 segment_bytes) {
