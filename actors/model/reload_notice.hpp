@@ -1,5 +1,5 @@
 #pragma once
-// Table `placement`: the row that an edge writes anew just before each reload. Its value is empty.
+// Table `placement`: the row that an edge writes anew just before each reload. Its value is a new number.
 
 #include <string>
 #include <string_view>

@@ -69,7 +69,8 @@ def measure_forwarding(options: argparse.Namespace) -> None:
                            == (plan != "unlimited"), "the edge has the plan")
                 in_force_s = time.monotonic() - began
                 time.sleep(1)
-                rates[plan].append(rate_of(lambda: lab["web"].interface_counters("eth0")["rx_packets"], lambda: time.sleep(options.seconds)))
+                rates[plan].append(rate_of(lambda: lab["web"].interface_counters("eth0")["rx_packets"],
+                                           lambda: time.sleep(options.seconds)))
         without, with_plans = (statistics.median(each) for each in rates.values())
         print(f"{options.subscribers} subscribers on plans: in force after {in_force_s:.2f} s; "
               f"{with_plans} packets/s, {with_plans / without:.2f} of the rate without")

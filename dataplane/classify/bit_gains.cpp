@@ -16,6 +16,8 @@ GLOCAL_FOR_ANY_SET void add_rule(float* ones, float* zeros, float* separated, st
                                  float weight) noexcept {
   for (unsigned half = 0; half < 64; half += 32) {
     const auto in_one = static_cast<std::uint32_t>(one >> half), in_zero = static_cast<std::uint32_t>(zero >> half);
+    if ((in_one | in_zero) == 0) // such as the destination of a set's members
+      continue;
     for (std::uint32_t bit = 0; bit < 32; ++bit) {
       const auto is_one = static_cast<float>(static_cast<std::int32_t>(in_one >> bit & 1)),
                  is_zero = static_cast<float>(static_cast<std::int32_t>(in_zero >> bit & 1));

@@ -126,7 +126,7 @@ def give_faster_plan(day: Day) -> Iterator[None]:
     for each in downloads:
         each.end()
     yield
-    eventually(lambda: sum(one["down_bytes"] for one in glocal.json("subscriber", "usage", "sue")["usage"]) >= received,
+    eventually(lambda: sum(int(one["down_bytes"]) for one in glocal.json("subscriber", "usage", "sue")["usage"]) >= received,
                "they are in the subscriber's usage", TIMEOUT_S)
     glocal("set", "delete", "basic")
 
@@ -208,7 +208,8 @@ EVENTS = {event.name: event for event in (
     *(fault_of(fault, node) for fault in FAULTS for node in NODES))}
 VISITORS = ("laptop", "home")
 WHOLE_DAY = [*VISITORS, *EVENTS, *VISITORS]
-SHORT_DAY = [*VISITORS, "block a site by a set", "suspend a subscriber", "drain border2", "reload sub2", "cut off border1", "kill sub1", "laptop", "kill dc2"]
+SHORT_DAY = [*VISITORS, "block a site by a set", "suspend a subscriber", "drain border2", "reload sub2", "cut off border1",
+             "kill sub1", "laptop", "kill dc2"]
 
 
 def plan(names: list[str], seed: int = 0) -> list[Event]:

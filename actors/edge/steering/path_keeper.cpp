@@ -134,7 +134,9 @@ void path_keeper::follow_instance(const state_event& event) {
 
 void path_keeper::announce_reload() {
   announcing_ = make_response_promise();
-  store_.put(store::table::placement, model::reload_notice::key(settings_.node), "", 0,
+  // Watchers are not told of a row that stays the same.
+  const auto now = std::to_string(clock().now().time_since_epoch().count());
+  store_.put(store::table::placement, model::reload_notice::key(settings_.node), now, 0,
              [this](const expected<store::op_result, store::store_error>& done) {
                if (!(done && done->ok()) && announcing_.pending())
                  announcing_.deliver(false);

@@ -43,6 +43,7 @@ def test_a_connection_outlives_changes_of_attachments_tables_lcores_rlocs_and_no
     larger.node("sub-edge")["lcores"] = 2
     reload_with_flows_kept(lab, larger)
     reload_with_flows_kept(lab, file)
+    assert "has not confirmed this reload" not in lab.log("sub-edge")
 
     file.node("dc1")["underlay"]["rloc"] = "172.16.2.3/29"
     lab.use(file)

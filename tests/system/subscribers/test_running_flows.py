@@ -58,7 +58,8 @@ def flows(lab):
 
 
 def instances(lab):
-    return {address: {one["name"]: one["flows"] for one in lab.glocal.json("subscriber", "show", address)["instances"]} for address in DEBTOR}
+    return {address: {one["name"]: one["flows"] for one in lab.glocal.json("subscriber", "show", address)["instances"]}
+            for address in DEBTOR}
 
 
 def take_over(lab, **keys):

@@ -55,7 +55,13 @@ export interface Tables {
   instances?: InstanceRow[];
   links?: { from: string; to: string; delay_us: number; loss: number }[];
   edges?: { name: string; state: "serving" | "ordered" | "draining" | "drained" }[];
-  services?: { name: string; version: number; tenant: number; chain?: (string | { classes: string[] })[]; action?: string }[];
+  services?: {
+    name: string;
+    version: number;
+    tenant: number;
+    chain?: (string | { classes: string[] })[];
+    action?: string;
+  }[];
   classes?: { name: string; version: number; driver: string; instances: number }[];
 }
 
