@@ -48,8 +48,7 @@ struct told {
 struct accounting_world : testing::memory_sets {
   void tell(const std::vector<told>& all) {
     std::vector<radius::request> requests;
-    for (const auto& each : all)
-      requests.push_back(each.request());
+    std::ranges::transform(all, std::back_inserter(requests), &told::request);
     book.record(requests, now);
   }
   /// Each member, with its set in front.

@@ -3,6 +3,7 @@ Runs configs/subscribers.yaml."""
 
 import datetime
 import ipaddress
+import json
 import time
 from pathlib import Path
 
@@ -98,6 +99,20 @@ def suspend_and_look_back(lab: Lab, report: Report) -> None:
     show(lab, "subscriber", "show", BOB, "--at", then)
 
 
+def limit_and_count(lab: Lab, report: Report) -> None:
+    show(lab, "set", "plan", "kids", "--down", "20M", "--up", "5M")
+    report.check_eventually(lambda: "down=20M" in lab.glocal("subscriber", "show", "alice").stdout, "her edge has alice's plan",
+                            evidence=lambda _: "down=20M up=5M")
+    with lab["web"].start("iperf3", "-s", "--logfile", "/dev/null"):
+        lab["web"].await_listener(5201)
+        said = lab[HOSTS[ALICE]].run("iperf3", "-c", SITE, "-B", ALICE, "-R", "-t", 3, "-J").stdout
+    download = json.loads(said)["end"]["sum_received"]
+    report.check(download["bits_per_second"] < 22e6, "her download keeps to it", f"{download['bits_per_second'] / 1e6:.1f} Mbit/s")
+    report.check_eventually(lambda: sum(day["down_bytes"] for day in lab.glocal.json("subscriber", "show", "alice")["usage"][-1:])
+                            >= int(download["bytes"]), "it is in her usage", evidence=lambda _: f"{download['bytes']} bytes")
+    show(lab, "subscriber", "usage", "--top", 3)
+
+
 def connect_from_outside(lab: Lab, report: Report) -> None:
     report.check(reaches(lab, SITE, ALICE, 22) and not reaches(lab, SITE, ALICE, 23), "the firewall decides what comes in from outside",
                  "22 open, 23 shut")
@@ -117,6 +132,7 @@ def run(lab: Lab, report: Report) -> None:
     load_billing_list(lab, report)
     follow_radius(lab, report)
     suspend_and_look_back(lab, report)
+    limit_and_count(lab, report)
     connect_from_outside(lab, report)
 
 
