@@ -28,7 +28,7 @@ actors kill edge/dc1/moves
 put user key value; get user key; scan user; erase user key; scan flows; watch user --for 0.1s
 store status; store rebalance --dry-run; store drain store3 --undo; store backup backup; store restore backup --overwrite
 set load some members.txt; set add some 10.1.0.200; set remove some 10.1.0.200; set ls; set show some; set find 10.1.0.201; set export some
-subscriber show 10.1.0.201; set delete some
+set plan some --down 50M --up 10M; subscriber show 10.1.0.201; subscriber usage; subscriber disconnect 10.1.0.201; set delete some
 edge ls; edge drain dc1 --undo; bgp status; vrrp status; route ls; secret status; secret rotate
 lisp map 192.0.2.0/24 172.16.4.2; lisp delegate 198.19.0.0/16 172.16.4.2; lisp registrations; lisp subscribers; lisp cache
 lisp unmap 192.0.2.0/24; lisp decode '10000001 1122334455667788 0000 0001 0a000302 0018 0001 c0a80200'

@@ -108,7 +108,7 @@ def limit_and_count(lab: Lab, report: Report) -> None:
         said = lab[HOSTS[ALICE]].run("iperf3", "-c", SITE, "-B", ALICE, "-R", "-t", 3, "-J").stdout
     download = json.loads(said)["end"]["sum_received"]
     report.check(download["bits_per_second"] < 22e6, "her download keeps to it", f"{download['bits_per_second'] / 1e6:.1f} Mbit/s")
-    report.check_eventually(lambda: sum(day["down_bytes"] for day in lab.glocal.json("subscriber", "show", "alice")["usage"][-1:])
+    report.check_eventually(lambda: sum(int(month["down_bytes"]) for month in lab.glocal.json("subscriber", "show", "alice")["usage"][-1:])
                             >= int(download["bytes"]), "it is in her usage", evidence=lambda _: f"{download['bytes']} bytes")
     show(lab, "subscriber", "usage", "--top", 3)
 
