@@ -225,6 +225,7 @@ void story::excuse() {
     const bool fails_open = users.services.at(it.service).front().on_store_loss == model::fallback::pass;
     it.may_pass |= is_out(rules_of(it.service)) || (fails_open && is_out(rows));
     it.changes_service = is_out(handover_of(it.service));
+    it.has_changed_service |= it.changes_service;
     it.is_unknown_in_store |= it.is_unknown_at_server && is_out(rows);
     if (it.roamed && it.answered > *it.roamed + 1s && !is_out(rows))
       it.roamed.reset();

@@ -239,9 +239,21 @@ const model::connection* traffic::track(const lasting_functions::function& funct
                                   static_cast<std::uint32_t>(marks_.size() - 1));
 }
 
+void traffic::take_reset(const std::string& attachment, const five_tuple& tuple) {
+  for (auto& it : connections) {
+    if (it.is == phase::over || it.tuple != tuple.reversed() || hosts[it.client].attachment != attachment)
+      continue;
+    if (!it.has_changed_service)
+      wrongs.push_back(fmt::format("{} ms: {} was reset", cluster->now().count(), to_string(it.tuple)));
+    it.is = phase::over;
+  }
+}
+
 void traffic::receive(const std::string& edge, const std::string& attachment, const bytes& frame) {
   const auto parsed = dataplane::testing::parsed(frame);
   const auto number = number_of(frame, parsed);
+  if ((parsed.tcp_flags & tcp_flag::rst) != 0)
+    return take_reset(attachment, parsed.tuple);
   if (!number)
     return;
   auto& it = connections[packets_[*number].connection];

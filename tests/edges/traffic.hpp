@@ -45,7 +45,7 @@ struct connection {
   /// It has lived while its service was gone, or let flows pass for want of the store.
   bool may_pass = false;
   /// Another service takes its flow, which is ended and begins anew if it can't follow.
-  bool changes_service = false;
+  bool changes_service = false, has_changed_service = false;
   /// The server's edge has lost its entries, and no packet of the client has come since to make them anew.
   bool is_unknown_at_server = false;
   /// Meanwhile its row may have been missing, so that edge may take the server's packets for replies without a row.
@@ -137,6 +137,8 @@ private:
   /// The entry of a function that carries sessions, made if need be; null if the packet can have none.
   [[nodiscard]] const model::connection* track(const lasting_functions::function& function, const packet& what,
                                                const dataplane::parsed_packet& parsed);
+  /// Hosts send none, so it is an edge's.
+  void take_reset(const std::string& attachment, const five_tuple& tuple);
   void judge(packet& arrived);
   void note(const packet& about, const std::string& wrong);
 
