@@ -175,6 +175,8 @@ def test_re_steering_writes_no_flows_entry_at_the_edge_before(lab, traffic):
 
 
 def test_a_changed_mapping_stops_only_the_entries_of_its_prefix(lab, traffic):
+    lab.glocal("vnf", "drain", "opt-1", "--undo")
+    lab.glocal("vnf", "drain", "opt-2")  # the entries that lead into it would rightly stay at inet-edge
     ports, switch = range(2200, 2220), Switch(lab, "sub-edge")
     traffic.send(ports, 1, [GOOD_V6, 2220, 1])
     traffic.await_carried("sub-edge", [*ports, 2220])
