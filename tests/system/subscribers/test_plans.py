@@ -77,10 +77,10 @@ def test_usage_is_what_the_host_has_counted_through_a_reload_a_failover_and_a_cr
         eventually(lambda: all(lab["subscriber"].succeeds("ping", "-c1", "-W1", site) for site in ("10.2.0.67", "2001:db8:101::67")),
                    "sub2 takes over")
         exchange()
-        eventually(lambda: all(now > wanted for now, wanted in zip(usage(lab, label), counted)), "the other edge's share is added")
+        eventually(lambda: all(billed > own for billed, own in zip(usage(lab, label), counted)), "the other edge's share is added")
     await_whole(lab)
     total, most_of_pings = usage(lab, label), 10_000
-    assert all(now - wanted < most_of_pings for now, wanted in zip(total, counted))
+    assert all(billed - own < most_of_pings for billed, own in zip(total, counted))
     rows = list(csv.DictReader(io.StringIO(lab.glocal("subscriber", "usage", "--csv").stdout)))
     assert [(row["subscriber"], int(row["down_bytes"])) for row in rows] == [("'" + label, total[0])]
     assert lab.glocal.json("subscriber", "show", SUBSCRIBER.v6)["usage"][-1]["up_bytes"] == total[1]
