@@ -78,6 +78,8 @@ struct VnfClass {
   hasSides @31 :Bool = true;
   statesSessions @32 :Bool;
   sessions @33 :Bool;
+  nat @34 :NatPool;
+  # Absent: it is no carrier-grade NAT.
 
   struct NamedText {
     name @0 :Text;
@@ -192,6 +194,10 @@ struct ServicePath {
   instances @2 :List(Text);
   tenant @3 :UInt32;
   handovers @4 :List(Handover);
+  natClass @5 :Text;
+  # Absent: its flows cross no carrier-grade NAT, or are of IPv6.
+  natPosition @6 :UInt16;
+  natGroup @7 :UInt16;
 
   struct Handover {
     position @0 :UInt32;
@@ -252,6 +258,42 @@ struct Session {
     sequenceShifts @13 :List(UInt32);
     # None, or position, offset before and offset after of the original direction, and then of the replies.
   }
+}
+
+struct NatPool {
+  subscribers @0 :List(IpPrefix);
+  addresses @1 :List(IpPrefix);
+  ports @2 :UInt16;
+  groups @3 :UInt16;
+}
+
+struct NatMapping {
+  protocol @0 :UInt8;
+  innerAddress @1 :UInt32;
+  innerPort @2 :UInt16;
+  outerAddress @3 :UInt32;
+  outerPort @4 :UInt16;
+}
+
+struct NatOwners {
+  members @0 :List(Member);
+  groups @1 :List(Text);
+
+  struct Member {
+    instance @0 :Text;
+    node @1 :Text;
+    function @2 :UInt64;
+    serial @3 :UInt64;
+    wants @4 :UInt8;
+  }
+}
+
+struct NatHeartbeat {
+  pool @0 :UInt64;
+  poolSince @1 :Int64;
+  lingering @2 :List(NatMapping);
+  hasMoreLingering @3 :Bool;
+  count @4 :UInt64;
 }
 
 struct InstanceStatus {

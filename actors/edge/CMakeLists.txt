@@ -10,6 +10,6 @@ glocal_folder(glocal_actors_edge_xtr xtr CAF LINKS glocal_actors_edge_shared glo
 add_library(glocal_actors_edge INTERFACE)
 target_link_libraries(glocal_actors_edge INTERFACE glocal_actors_edge_records glocal_actors_edge_sessions glocal_actors_edge_steering glocal_actors_edge_xtr glocal_actors_store glocal_digests)
 
-glocal_test(actors_edge_test CAF FOLDERS shared agent service vnf steering LINKS glocal_actors_edge)
+glocal_test(actors_edge_test CAF FOLDERS shared agent service sessions vnf steering LINKS glocal_actors_edge)
 glocal_test(flow_records_test CAF FOLDERS records LINKS glocal_actors_edge_records glocal_sim_runtime)
 glocal_test(edge_actors_test CAF FOLDERS tests LINKS glocal_actors_edge glocal_actors_mano glocal_store_testing)

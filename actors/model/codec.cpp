@@ -17,6 +17,11 @@ void write(schema::ServicePath::Builder out, const service_path& value) {
   out.setService(text(value.service));
   write(out.initInstances(static_cast<unsigned>(value.instances.size())), value.instances);
   out.setTenant(value.tenant);
+  if (value.nat) {
+    out.setNatClass(text(value.nat->vnf_class));
+    out.setNatPosition(value.nat->position);
+    out.setNatGroup(value.nat->group);
+  }
   if (value.handovers.empty())
     return;
   auto handovers = out.initHandovers(static_cast<unsigned>(value.handovers.size()));
@@ -29,6 +34,11 @@ void write(schema::ServicePath::Builder out, const service_path& value) {
 
 service_path read(schema::ServicePath::Reader in) {
   service_path out{in.getId(), read(in.getService()), read(in.getInstances()), in.getTenant()};
+  if (in.hasNatClass()) {
+    if (in.getNatPosition() >= out.instances.size())
+      throw malformed{};
+    out.nat = {read(in.getNatClass()), in.getNatPosition(), in.getNatGroup()};
+  }
   for (const auto each : in.getHandovers()) {
     if (each.getPosition() >= out.instances.size() ||
         std::ranges::contains(out.handovers, each.getPosition(), &path_handover::position))

@@ -2,6 +2,7 @@
 // them.
 #include "actors/model/codec.hpp"
 
+#include "actors/model/codec_nat.hpp"
 #include "actors/model/codec_parts.hpp"
 #include "schema/mano.capnp.h"
 
@@ -128,6 +129,8 @@ void write(schema::VnfClass::Builder out, const vnf_class& value) {
   out.setExportState(text(value.transfer.take));
   out.setImportState(text(value.transfer.give));
   out.setRewrites(value.rewrites);
+  if (value.nat)
+    parts::write(out.initNat(), *value.nat);
   out.setStatesPerSubscriber(value.per_subscriber.has_value());
   out.setPerSubscriber(value.per_subscriber.value_or(false));
   out.setHasSides(value.has_sides);
@@ -181,6 +184,8 @@ vnf_class read(schema::VnfClass::Reader in) {
     out.tenants.push_back(tenant);
   out.transfer = {read(in.getExportState()), read(in.getImportState())};
   out.rewrites = in.getRewrites();
+  if (in.hasNat())
+    out.nat = parts::read(in.getNat());
   if (in.getStatesPerSubscriber())
     out.per_subscriber = in.getPerSubscriber();
   out.has_sides = in.getHasSides();

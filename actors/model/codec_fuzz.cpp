@@ -4,6 +4,7 @@
 #include "actors/model/codec.hpp"
 #include "actors/model/codec_samples_test.hpp"
 #include "actors/model/flow_ending.hpp"
+#include "actors/model/nat_rows.hpp"
 
 #include <cstdlib>
 #include <cstring>
@@ -40,6 +41,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   check<flow_record>(in);
   check<translation>(in);
   check<session>(in);
+  check<nat_mapping>(in);
+  check<nat_owners>(in);
+  check<nat_heartbeat>(in);
   check<instance_status>(in);
   check<class_digest>(in);
   check<link_state>(in);

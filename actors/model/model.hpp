@@ -2,6 +2,7 @@
 // The nouns of the system as values: services, VNF classes, instances, paths and flows.
 // Their place in the global state is in docs/design.md, "Global state"; their wire form is actors/model/codec.hpp.
 
+#include "actors/model/nat_pool.hpp"
 #include "actors/policy/settings.hpp"
 #include "base/net.hpp"
 #include "dataplane/classify/rule.hpp"
@@ -163,6 +164,8 @@ struct vnf_class {
   /// Whether its conntrack entries are carried to other instances (session.hpp). Absent: if it is stateful, and the
   /// kernel alone.
   std::optional<bool> sessions{};
+  /// It is a carrier-grade NAT, whose rules glocal writes. Then it rewrites, has sessions, and serves one tenant.
+  std::optional<nat_pool> nat{};
 
   [[nodiscard]] bool is_per_subscriber() const noexcept { return per_subscriber.value_or(rewrites); }
 
@@ -332,6 +335,14 @@ struct path_handover {
   bool operator==(const path_handover&) const = default;
 };
 
+/// All flows of a path have their public addresses in one group of a NAT's pool, whose owner is at `position`.
+struct path_nat {
+  std::string vnf_class;
+  std::uint16_t position = 0, group = 0;
+
+  bool operator==(const path_nat&) const = default;
+};
+
 /// A chain of instances under an id (table `paths`): for each class of the service one, `bypassed` or `not_crossed`.
 struct service_path {
   path_id id = 0;
@@ -341,6 +352,7 @@ struct service_path {
   tenant_id tenant = 0;
   /// At most one for each position.
   std::vector<path_handover> handovers{};
+  std::optional<path_nat> nat{};
 
   /// `instances`, and then the heirs.
   [[nodiscard]] std::vector<std::string> names() const {

@@ -15,6 +15,8 @@ std::uint64_t recipe_of(const vnf_class& of) {
       hash = hash_text(port->interface + ' ' + to_string(port->address) + ' ' + to_string(port->peer), hash);
   if (of.rewrites)
     hash = hash_text("rewrites", hash);
+  if (of.nat) // a running instance takes another pool
+    hash = hash_text("nat", hash);
   if (of.mode != vnf_mode::routed)
     hash = hash_text(of.mode == vnf_mode::mirror ? "mirror" : "transparent", hash);
   if (!of.translations.empty())

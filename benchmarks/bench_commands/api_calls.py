@@ -9,6 +9,7 @@ from typing import Any
 FLOW = "udp 10.1.0.7:10000 > 203.0.113.9:1000"
 SERVICE = "services: [{name: %s, match: [{protocol: udp, source: 10.1.0.0/24, destination_ports: %s}], chain: [tcp-optimiser]}]\n"
 ROW = {"table": "user", "key": "row"}
+FORWARD = {"protocol": "tcp", "public": "198.51.100.0:30022", "to": "10.1.0.7:22"}
 NEW_SERVICE = {"kind": "service", "name": "posted"}
 # In an order in which each finds what it needs: a GET's target, or a POST's with its body. A value that is ... is that of
 # the last answer with this name. The GETs that need no query come from the node's own list.
@@ -30,6 +31,7 @@ CALLS: list[tuple[str, dict[str, Any] | None]] = [
     ("sets/change", {"name": "posted", "add": "10.1.0.3\n"}), ("sets/members?name=posted", None), ("sets/find?address=10.1.0.3", None),
     ("sets/plan", {"name": "posted", "down": "50M", "up": "10M"}), ("subscribers/edge?wanted=10.1.0.3", None),
     ("subscribers/holders?address=10.1.0.3", None), ("flows/end", {"prefixes": ["10.1.0.3"]}), ("sets/delete", {"name": "posted"}),
+    ("nat/who?public=198.51.100.0:30001", None), ("nat/forwards/add", FORWARD), ("nat/forwards/remove", FORWARD),
     ("trace/start", {"match": "proto=tcp"}), ("trace/read", {"session": ...}), ("trace/stop", {"session": ...}),
     ("trace/simulate", {"packet": "tcp 10.1.0.7:51514 > 203.0.113.9:80"}),
     ("capture/start", {"match": "proto=tcp"}), ("capture/read", {"session": ...}), ("capture/stop", {"session": ...}),

@@ -29,6 +29,8 @@ put user key value; get user key; scan user; erase user key; scan flows; watch u
 store status; store rebalance --dry-run; store drain store3 --undo; store backup backup; store restore backup --overwrite
 set load some members.txt; set add some 10.1.0.200; set remove some 10.1.0.200; set ls; set show some; set find 10.1.0.201; set export some
 set plan some --down 50M --up 10M; subscriber show 10.1.0.201; subscriber usage; subscriber disconnect 10.1.0.201; set delete some
+vnf apply nat.yaml; nat ls; nat who 198.51.100.0:30001; nat export; nat forward add tcp 198.51.100.0:30022 10.1.0.7:22; nat forward ls
+nat forward rm tcp 198.51.100.0:30022
 edge ls; edge drain dc1 --undo; bgp status; vrrp status; route ls; secret status; secret rotate
 lisp map 192.0.2.0/24 172.16.4.2; lisp delegate 198.19.0.0/16 172.16.4.2; lisp registrations; lisp subscribers; lisp cache
 lisp unmap 192.0.2.0/24; lisp decode '10000001 1122334455667788 0000 0001 0a000302 0018 0001 c0a80200'
@@ -37,6 +39,7 @@ fault check plan.yaml --cluster cluster.yaml; fault run plan.yaml; fault link dc
 fault vnf fw-2 --swallow; fault actor edge/dc2/links --stall --for 1s; fault drain dc2
 fault partition inet-edge; fault pause dc1; fault kill dc2; fault ls; fault heal; fault history"""
 FILES = {"datagrams.yaml": SERVICE % ("datagrams", "1000-1099"), "new.yaml": SERVICE % ("new", 1), "newer.yaml": SERVICE % ("new", 2),
+         "nat.yaml": "vnf_classes: [{name: cgnat, nat: {subscribers: [10.1.0.0/20], pool: [198.51.100.0/24], ports: 4032}}]\n",
          "class.yaml": "vnf_classes: [{name: new}]\n", "later.yaml": "vnf_classes: [{name: new, capacity: 9}]\n",
          "members.txt": "10.1.0.201\n", "plan.yaml": "steps: [{at: 0s, link: dc2, delay: 1ms, for: 100ms}]\nduration: 1s\n"}
 # One datagram for each flow, slowly enough for an edge that shares its processors with all else.

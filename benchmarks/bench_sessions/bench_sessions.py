@@ -8,7 +8,7 @@ import statistics
 import time
 
 from testbed import ClusterFile, Lab, eventually
-from testbed.functions import STRICT_CONNTRACK, await_health, example_class, start_function
+from testbed.functions import STRICT_CONNTRACK, await_health, start_function
 from testbed.report import Report, demo_parser, run_demo
 from testbed.web import GOOD
 
@@ -80,7 +80,8 @@ def run(lab: Lab, report: Report, count: int) -> None:
     lab.up(file)
     start_function(lab, {"name": "fw", "setup": STRICT_CONNTRACK}, "fw-1")
     start_function(lab, {"name": "plain", "setup": STRICT_CONNTRACK, "sessions": False}, "plain-1")
-    start_function(lab, example_class("cgnat"), "cgnat-1")
+    whole_addresses = {"subscribers": ["10.1.0.0/24"], "pool": ["198.51.100.0/24"], "ports": 64_512}  # one subscriber has all connections
+    start_function(lab, {"name": "cgnat", "nat": whole_addresses}, "cgnat-1")
     chains = {"with": (WITH, ["fw"]), "without": (WITHOUT, ["plain"]), "held": (f"{PULSE}-9000", ["fw", "cgnat"])}
     match = {"source": "10.1.0.0/24", "protocol": ["tcp", "udp"]}
     lab.apply(services=[{"name": name, "match": [match | {"destination_ports": ports}], "chain": chain}

@@ -105,6 +105,26 @@ groups:
         annotations:
           summary: "Connections through {{ $labels.node }} would not outlive their instances"
           description: "The store is slow, or the instances get a flood of connections. See glocal store status."
+      - alert: GlocalNatPortsExhausted
+        expr: increase(glocal_nat_exhaustions_total[5m]) > 0 or min_over_time(glocal_nat_subscribers_near_limit[5m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Subscribers of {{ $labels.vnf }} have used up their port blocks, or nearly"
+          description: "glocal nat ls names them."
+      - alert: GlocalNatPoolAlmostUsed
+        expr: sum by (class) (glocal_nat_blocks_used) > 0.9 * max by (class) (glocal_nat_pool_blocks)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Over 90 % of the port blocks of {{ $labels.class }} are in use"
+          description: "Append a prefix to the pool before you add subscribers."
+      - alert: GlocalNatGroupsUnowned
+        expr: sum by (class) (glocal_nat_groups_owned) < max by (class) (glocal_nat_groups)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Some subscribers of {{ $labels.class }} get no new ports"
+          description: "An instance may be cut off from the store, or all may be drained. See glocal nat ls."
       - alert: GlocalCertificateExpires
         expr: glocal_node_certificate_expiry_timestamp_seconds - time() < 30 * 86400
         labels: {severity: warning}

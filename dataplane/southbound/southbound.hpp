@@ -124,6 +124,8 @@ struct set_classifier {
     classifier_ptr on_delivery{};
     /// The sets whose members the tenant's services take for subscribers.
     std::vector<std::shared_ptr<const member_table>> subscribers{};
+    /// The public addresses of its carrier-grade NATs. A packet from one of them to another is a hairpin.
+    std::vector<ip_prefix> nat_pools{};
   };
   /// For the packets of all tenants but those of `by_tenant`.
   classifier_ptr rules;
@@ -347,7 +349,10 @@ enum class packet_in_reason : std::uint8_t {
   stray_reply,
   /// Its source or its destination is not covered (eid_coverage.hpp): look both up. Packets of other flows with that
   /// address are held behind it.
-  mapping_miss
+  mapping_miss,
+  /// At the end of its sender's path, and for a NAT's public address. Answered with an install_flow, of which only the
+  /// path counts: on that one it goes to the receiver.
+  hairpin
 };
 
 /// Why a packet that was looked up is dropped when its flow is not found.

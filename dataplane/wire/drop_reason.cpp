@@ -56,6 +56,7 @@ std::string_view to_string(drop_reason reason) noexcept {
   case policy_drop: return "policy_drop";
   case flow_ended: return "flow_ended";
   case plan_policed: return "plan_policed";
+  case outside_nat: return "outside_nat";
   case unmatched: return "unmatched";
   case store_unavailable: return "store_unavailable";
   case decision_refused: return "decision_refused";

@@ -71,6 +71,7 @@ enum class drop_reason : std::uint8_t {
   policy_drop,        ///< a rule says drop or reject
   flow_ended,         ///< of a flow that a command, a new holder of its address or another service has ended
   plan_policed,       ///< its subscriber sends or gets more than its plan allows
+  outside_nat,        ///< its chain has a carrier-grade NAT, and its source is none of that NAT's subscribers
   unmatched,          ///< of no service, from or to an attachment with `unmatched: drop`
   store_unavailable,  ///< undecided because the store did not answer, and the service says drop
   decision_refused,   ///< undecided for another reason, as no healthy instance

@@ -1,31 +1,14 @@
-# A carrier-grade NAT for IPv4. The number at the end of an instance's name picks its public address: cgnat-1 has
-# 198.51.100.1.
+# A carrier-grade NAT for IPv4. Sixteen subscribers share a public address, each with a block of 4,032 ports.
+# docs/nat.md explains it.
 #
 #   glocal vnf apply examples/functions/cgnat.yaml
 #   glocal vnf start cgnat-1 --class cgnat --at dc2
-#   glocal flow show 198.51.100.1:40001           # who has this public port?
+#   glocal nat who 198.51.100.0:30001             # who has this public port?
 #
-# Then name `cgnat` in a service's chain. Routers outside must send the public addresses to an edge.
+# Then name `cgnat` in a service's chain. Borders with BGP announce the pool; other routers must send it to a border.
 vnf_classes:
   - name: cgnat
-    rewrites: true
-    tenants: [0]
-    setup:
-      # At least as long as the edge keeps an idle connection, and as RFC 4787 asks for UDP.
-      - sysctl -qw net.netfilter.nf_conntrack_tcp_timeout_established=7500 net.netfilter.nf_conntrack_udp_timeout=120
-      # The packets of flows cross in.N and out.N. Health checks cross the arms themselves, and are not translated.
-      - |
-        nft -f - <<RULES
-        table ip cgnat {
-          chain forward {
-            type filter hook forward priority filter;
-            ct state invalid counter drop
-            iifname "out.*" ct state new counter drop
-          }
-          chain postrouting {
-            type nat hook postrouting priority srcnat;
-            oifname "out.*" meta l4proto { tcp, udp } snat to 198.51.100.${GLOCAL_INSTANCE##*-}:1024-65535 fully-random
-            oifname "out.*" snat to 198.51.100.${GLOCAL_INSTANCE##*-}
-          }
-        }
-        RULES
+    nat:
+      subscribers: [10.1.0.0/24, 100.64.0.0/22]
+      pool: [198.51.100.0/24]
+      ports: 4032

@@ -91,6 +91,17 @@ void require_untouched(const std::vector<descriptor_change>& changes, const acto
   }
 }
 
+void require_blocks_stay(const std::vector<descriptor_change>& changes) {
+  for (const auto& change : changes)
+    if (change.moved_blocks > 0)
+      throw api_refusal{
+          409,
+          fmt::format("this change of {} would move the port blocks of {} subscribers; nothing was changed. "
+                      "Append to 'subscribers' and 'pool' to move none, or pass --move-blocks (move_blocks)",
+                      change.name, change.moved_blocks),
+          "moves_blocks"};
+}
+
 /// Whether the answer to the commit was lost, and another change has followed it already.
 bool has_happened(const std::vector<descriptor_change>& changes, const actors::change_id& id,
                   const actors::stored_catalogue& now) {
@@ -248,6 +259,8 @@ private:
       if (dry_run || changes->empty())
         return answer(*changes, !dry_run, now);
       require_untouched(*changes, first, now.stored);
+      if (!flag_in(read_body(call.body), "move_blocks"))
+        require_blocks_stay(*changes);
       const auto origin = actors::origin_now(call.caller + " on " + node_);
       auto commit = commit_of(*changes, now, origin);
       if (!commit)
@@ -267,8 +280,11 @@ private:
   static api_answer answer(const std::vector<descriptor_change>& changes, bool applied, const catalogue& now) {
     ordered_json out{{"applied", applied}, {"mano", now.active_mano}, {"changes", ordered_json::array()}};
     for (const auto& change : changes)
-      out["changes"].push_back(
-          {{"name", change.name}, {"from", change.from}, {"to", change.to}, {"difference", change.difference}});
+      out["changes"].push_back({{"name", change.name},
+                                {"from", change.from},
+                                {"to", change.to},
+                                {"difference", change.difference},
+                                {"moved_blocks", change.moved_blocks}});
     return {200, out.dump()};
   }
 

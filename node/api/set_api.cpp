@@ -5,6 +5,8 @@
 #include "base/memory.hpp"
 #include "base/random.hpp"
 #include "node/api/catalogue_store.hpp"
+#include "node/api/nat_api.hpp"
+#include "node/api/nat_history.hpp"
 #include "node/api/subscriber_api.hpp"
 #include "node/config/config_names.hpp"
 #include "node/http/request_body.hpp"
@@ -186,6 +188,9 @@ public:
 
   api_answer holders(const api_call& call) const { return answer_with_holders(rows_, call); }
   api_answer usage(const api_call& call) const { return answer_with_usage(rows_, call); }
+  api_answer nats(const api_call&) const { return answer_with_nats(caller_); }
+  api_answer port_users(const api_call& call) const { return answer_with_port_users(caller_, call); }
+  api_answer forwards(const api_call&) const { return answer_with_forwards(caller_); }
 
 private:
   [[nodiscard]] std::map<std::string, set_head> heads_of_users() const {
@@ -233,6 +238,7 @@ public:
       : caller_{caller}, editor_{set_rows_of(caller), config,
                                  [caller](const std::string& name) { return users_of_sets(caller)[name].needs_all; }} {
     upkeep_.add_chore(model::flow_ending::lifetime, [this] { erase_old_endings(editor_.rows()); });
+    upkeep_.add_chore(std::chrono::seconds{2}, [historian = pool_historian{caller}]() mutable { historian.keep_up(); });
     add_subscriber_chores(config);
   }
 
@@ -338,6 +344,8 @@ public:
   }
 
   api_answer end_flows(const api_call& call) { return order_ending_of_flows(editor_.rows(), call); }
+  api_answer forward(const api_call& call) { return add_forward(caller_, call); }
+  api_answer unforward(const api_call& call) { return remove_forward(caller_, call); }
 
 private:
   void add_subscriber_chores(const cluster_config& config) {
@@ -436,6 +444,9 @@ expected<void, std::string> add_set_api(api_handlers& to, const store_caller& ca
   to.get_call["sets/find"] = set_route(queries, &set_queries::find);
   to.get_call["subscribers/holders"] = set_route(queries, &set_queries::holders);
   to.get_call["subscribers/usage"] = set_route(queries, &set_queries::usage);
+  to.get_call["nat"] = set_route(queries, &set_queries::nats);
+  to.get_call["nat/who"] = set_route(queries, &set_queries::port_users);
+  to.get_call["nat/forwards"] = set_route(queries, &set_queries::forwards);
   const auto commands =
       self.has(role::store) || self.has(role::mano) ? std::make_shared<set_commands>(caller, config) : nullptr;
   for (const auto& [name, method] : {std::pair{"sets/upload", &set_commands::upload},
@@ -445,10 +456,12 @@ expected<void, std::string> add_set_api(api_handlers& to, const store_caller& ca
                                      {"sets/change", &set_commands::change},
                                      {"sets/plan", &set_commands::plan},
                                      {"sets/delete", &set_commands::erase},
+                                     {"nat/forwards/add", &set_commands::forward},
+                                     {"nat/forwards/remove", &set_commands::unforward},
                                      {"flows/end", &set_commands::end_flows}})
     to.post_call[name] = commands ? set_route(commands, method) : [rights](const api_call&) -> api_answer {
       rights.require_writes({store::put_op{store::table::sets, set_keys::head(""), {}}});
-      throw api_refusal{403, "only store and MANO nodes change sets and end flows", "wrong_role"};
+      throw api_refusal{403, "only store and MANO nodes change sets and forwards, and end flows", "wrong_role"};
     };
   if (!self.radius || !commands)
     return {};

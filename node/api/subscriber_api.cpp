@@ -90,21 +90,28 @@ void add_edge_subscriber_api(api_handlers& to, std::shared_ptr<const edge_subscr
   };
 }
 
-api_answer answer_with_holders(const set_rows& rows, const api_call& call) {
-  auto query = call.query;
-  const auto at = query.extract("at");
+std::optional<std::int64_t> time_asked_for(const api_call& call) {
+  const auto at = call.query.find("at");
+  if (at == call.query.end())
+    return std::nullopt;
   unix_ms when = 0;
-  const auto* end = at ? at.mapped().data() + at.mapped().size() : nullptr;
-  if (const auto read = at ? std::from_chars(at.mapped().data(), end, when) : std::from_chars_result{};
-      read.ec != std::errc{} || read.ptr != end)
+  const auto* end = at->second.data() + at->second.size();
+  if (const auto read = std::from_chars(at->second.data(), end, when); read.ec != std::errc{} || read.ptr != end)
     throw api_refusal{400, "'at' must be milliseconds since 1970", "invalid"};
+  return when;
+}
+
+api_answer answer_with_holders(const set_rows& rows, const api_call& call) {
+  const auto at = time_asked_for(call);
+  auto query = call.query;
+  query.erase("at");
   const auto address = parse_prefix(query.contains("address") ? query.at("address") : "");
   if (query.size() != 1 || (!address && !query.contains("label")))
     throw api_refusal{400, "ask for subscribers/holders?address=ADDRESS or subscribers/holders?label=LABEL", "invalid"};
 
   const auto history = address ? history_of(rows, *address) : history_of(rows, query.at("label"));
   auto holders = nlohmann::ordered_json::array();
-  for (const auto& [prefix, held] : at ? held_at(history, when) : history)
+  for (const auto& [prefix, held] : at ? held_at(history, *at) : history)
     holders.push_back({{"address", members::text_of(members::key_of(prefix))},
                        {"label", held.label},
                        {"since_ms", held.since},

@@ -11,6 +11,8 @@ namespace glocal::node {
 
 class edge_subscribers;
 
+/// The parameter `at` of a query, in milliseconds since 1970.
+[[nodiscard]] std::optional<std::int64_t> time_asked_for(const api_call& call);
 /// GET subscribers/holders?address=A | ?label=L [&at=UNIX_MS]
 [[nodiscard]] api_answer answer_with_holders(const set_rows& rows, const api_call& call);
 /// GET subscribers/usage?period=YYYY-MM[-DD] [&label=L]

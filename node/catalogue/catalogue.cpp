@@ -8,6 +8,7 @@
 #include "node/config/config_catalogue.hpp"
 
 #include <algorithm>
+#include <format>
 #include <set>
 
 namespace glocal::node {
@@ -46,6 +47,9 @@ void add_change(std::vector<descriptor_change>& out, const char* kind, const std
   out.push_back({key, std::string{kind} + ' ' + wanted.name, before == nullptr ? 0 : last, last + 1,
                  difference(before == nullptr ? std::string{} : to_yaml(*before), to_yaml(wanted)),
                  model::encode(wanted)});
+  if constexpr (std::is_same_v<T, model::vnf_class>)
+    if (before != nullptr && before->nat && wanted.nat)
+      out.back().moved_blocks = model::moved_blocks(*before->nat, *wanted.nat);
 }
 
 } // namespace
@@ -110,8 +114,15 @@ changes_of(std::string_view text, const std::string& file, const cluster_config&
     try_rules(wanted, report, own_services);
     for (std::size_t i = 0; i < own_classes; ++i)
       if (const auto* was = find_named(now.classes, wanted.vnf_classes[i].name);
-          was == nullptr || *was != wanted.vnf_classes[i])
+          was == nullptr || *was != wanted.vnf_classes[i]) {
         try_class(wanted.vnf_classes[i], i, cluster, report);
+        if (const auto& nat = wanted.vnf_classes[i].nat;
+            was != nullptr && was->nat && nat && was->nat->groups != nat->groups)
+          report.error(
+              {"vnf_classes", i, "nat"},
+              std::format("the class has {} groups, and its paths and mappings are kept by group", was->nat->groups),
+              "keep 'groups', or make a new class");
+      }
   }
   if (auto found = report.take(); !found.empty())
     return unexpected{std::move(found)};

@@ -47,6 +47,8 @@ struct descriptor_change {
   std::string difference;
   /// What is to be written; empty: it goes.
   std::string value;
+  /// Of a carrier-grade NAT: the subscribers that get another block.
+  std::uint64_t moved_blocks = 0;
 };
 
 /// What a file changes, classes first. @param scripts the files that its policies name.

@@ -294,6 +294,7 @@ struct flow_record_settings {
   std::chrono::milliseconds interval{60'000};
   /// One record has both directions (RFC 5103).
   bool is_biflow = true;
+  bool has_translations = true;
 };
 
 /// How lcores wait for packets: block when idle, or spin.

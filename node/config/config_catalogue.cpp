@@ -2,6 +2,7 @@
 #include "node/config/config_catalogue.hpp"
 
 #include "actors/model/driver_traits.hpp"
+#include "node/config/config_nat.hpp"
 #include "node/config/descriptor_json.hpp"
 #include "node/config/image_reference.hpp"
 #include "node/config/value_syntax.hpp"
@@ -105,6 +106,24 @@ syntax<model::scale_range> scale_keys() {
         if (out.max < out.min)
           in.error("max " + std::to_string(out.max) + " is below min " + std::to_string(out.min), "swap them");
       });
+}
+
+syntax<model::nat_pool> nat_keys() {
+  using self = model::nat_pool;
+  const auto prefixes = non_empty(list_of(prefix()), "the list of prefixes is empty", "name at least one");
+  return mapping<self>(
+             "nat", "a NAT",
+             {
+                 {"subscribers", &self::subscribers, prefixes,
+                  "The addresses that it translates, in the order of their blocks.", required},
+                 {"pool", &self::addresses, prefixes,
+                  "The public addresses. Append to either list, and no block moves.", required},
+                 {"ports", &self::ports, number<std::uint16_t>(self::least_ports, self::all_ports),
+                  "The size of a subscriber's block, and so its limit for each of TCP, UDP and ICMP.", required},
+                 {"groups", &self::groups, number<std::uint16_t>(1, self::most_groups),
+                  "Public addresses move between instances in so many groups; a power of two. It can't be changed."},
+             })
+      .checked(check_nat_pool);
 }
 
 /// A shell command, or a program with its arguments.
@@ -333,6 +352,7 @@ const syntax<model::vnf_class>& vnf_class_keys() {
                "With " + drivers_that(&traits::runs_commands, "`") + ": carries state when an instance moves."},
               {"rewrites", &self::rewrites, boolean(),
                "Whether it changes addresses or ports, or ends connections: a NAT, a proxy."},
+              {"nat", &self::nat, optional_of(nat_keys()), "Makes the class a [carrier-grade NAT](nat.md)."},
               {"translations", &self::translations, text(),
                "With `rewrites`: a shell command that prints what an instance has made of which flow.",
                if_absent("its conntrack is asked")},
@@ -353,6 +373,8 @@ const syntax<model::vnf_class>& vnf_class_keys() {
                "How long a draining instance waits for its flows.", if_absent("no limit")},
           })
           .checked([](const yaml_field& in, self& out) {
+            if (out.nat)
+              settle_nat_class(in, out);
             if (const auto tenants = in.find("tenants"); tenants && out.tenants.size() > 1 && !out.rewrites)
               tenants->error("a class for several tenants needs 'rewrites: true', as their addresses may overlap",
                              "give each tenant its own class, or set it if the VNF keeps VLANs apart");

@@ -2,6 +2,7 @@
 #include "actors/model/codec.hpp"
 #include "node/config/config_catalogue.hpp"
 #include "node/config/config_names.hpp"
+#include "node/config/config_nat.hpp"
 #include "node/config/config_senses.hpp"
 #include "store/api/types.hpp"
 
@@ -239,6 +240,7 @@ void check_catalogue(const cluster_config& config, config_report& report, std::s
                      std::size_t own_services) {
   catalogue_checker{config, report, own_classes, own_services}.check();
   check_senses(config, report, own_classes, own_services);
+  check_nats(config, report, own_classes, own_services);
 }
 
 } // namespace glocal::node

@@ -60,6 +60,36 @@ TEST_CASE("a mirror is never waited for, and only a routed function has addresse
   CHECK_THAT(loaded.error().at(0).message, Catch::StartsWith(message));
 }
 
+TEST_CASE("a class with 'nat' rewrites for one tenant, and its pool has a block for each subscriber") {
+  const auto nat = [](const std::string& subscribers, const std::string& pool, const std::string& more = "") {
+    return ", nat: {subscribers: [" + subscribers + "], pool: [" + pool + "], ports: 4032" + more + "}";
+  };
+  const auto sound = nat("10.1.0.0/24", "198.51.100.0/28");
+  const auto plain = load_class(sound);
+  REQUIRE(plain);
+  CHECK(plain->vnf_classes[0].rewrites);
+  CHECK(plain->vnf_classes[0].tenants == std::vector<model::tenant_id>{0});
+
+  const auto [keys, message, advice] = GENERATE_COPY(table<std::string, std::string, std::string>({
+      {nat("10.1.0.0/24", "198.51.100.0/29"), "the pool has 128 blocks of 4032 ports, and there are 256",
+       "it takes 16 public addresses, such as a /28; or write 'ports: 2016'"},
+      {nat("10.1.0.0/24", "198.51.100.0/24, 198.51.100.0/25"), "198.51.100.0/24 overlaps 198.51.100.0/25", "keep one"},
+      {nat("10.1.0.0/24", "10.1.0.0/16"), "the public prefix 10.1.0.0/16 overlaps the subscribers'", "a public"},
+      {sound + "}\n  - {name: other" + nat("10.2.0.0/24", "198.51.100.0/24"),
+       "198.51.100.0/28 overlaps 198.51.100.0/24, the pool of class 'other'", "a public"},
+      {nat("100.64.0.0/10", "198.18.0.0/15"), "these are 4194304 addresses, and the limit is 1048576", "name only"},
+      {nat("'2001:db8::/32'", "198.51.100.0/24"), "a NAT can't use 2001:db8::/32", "name IPv4"},
+      {nat("10.1.0.0/24", "198.51.100.0/24", ", groups: 12"), "12 is no power of two", "write 16"},
+      {sound + ", when_down: pass", "a class with 'nat' lets nothing out untranslated", "remove 'when_down'"},
+      {sound + ", tenants: [0, 1]", "a class with 'nat' serves one tenant", "give each"},
+      {sound + ", scale: {max: 9}", "only 8 instances can own a group", "lower 'max'"},
+  }));
+  const auto loaded = load_class(keys);
+  REQUIRE_FALSE(loaded);
+  CHECK_THAT(loaded.error().at(0).message, Catch::StartsWith(message));
+  CHECK_THAT(loaded.error().at(0).suggestion, Catch::StartsWith(advice));
+}
+
 TEST_CASE("a class names a container or a VM") {
   const auto container = load_class(", driver: container, image: 'oci:/fw:v1', command: [/fw, -v], env: {A: 1, B: ''},"
                                     " files: {/etc/rules: drop}, startup_timeout: 20s");

@@ -128,7 +128,9 @@ syntax<flow_record_settings> flow_record_keys() {
       {{"collectors", &self::collectors, collectors, "Each gets every record, as IPFIX over UDP.", required},
        {"interval", &self::interval, duration(1s, 24h), "How often a flow that goes on gets a record."},
        {"biflow", &self::is_biflow, boolean(),
-        "`false`: each direction gets a record, for collectors that do not read RFC 5103."}});
+        "`false`: each direction gets a record, for collectors that do not read RFC 5103."},
+       {"translations", &self::has_translations, boolean(),
+        "`false`: no NAT event for each connection; those for [port blocks](nat.md#records) remain."}});
 }
 
 syntax<flow_settings> flow_keys() {

@@ -15,6 +15,7 @@
 #include "node/config/thread_sizing.hpp"
 #include "node/daemon/ending_watcher.hpp"
 #include "node/daemon/lisp_role.hpp"
+#include "node/daemon/nat_report.hpp"
 #include "node/daemon/router_actor.hpp"
 #include "node/daemon/set_watcher.hpp"
 #include "node/drivers/host_filter.hpp"
@@ -61,6 +62,7 @@ runtime::child_spec exporter_child(const node_context& node, const std::shared_p
   actors::flow_exporter_settings settings{node.self.name};
   settings.subscriber_of = std::bind_front(&actors::edge_sets::label_at, sets);
   settings.is_biflow = node.config.flow_records.is_biflow;
+  settings.has_translations = node.config.flow_records.has_translations;
   for (const auto& collector : node.config.flow_records.collectors)
     settings.collectors.emplace_back(collector.address, collector.port);
   return named_child(actors::edge_names::flow_exporter(node.self.name),
@@ -366,6 +368,7 @@ void edge_role::add_api(api_handlers& to) const {
                                -1, ' ', false, nlohmann::json::error_handler_t::replace)};
   };
   add_router_api(to, node_.self, routers_);
+  add_nat_report(to, node_.self.name, drivers_);
   add_edge_set_api(to, sets_);
   add_edge_subscriber_api(to, subscribers_);
 }

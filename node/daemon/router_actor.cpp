@@ -16,11 +16,25 @@ router_actor::router_actor(caf::actor_config& config, std::string node, std::sha
       offers_{std::move(offers)}, directory_{std::move(directory)}, store_{*this, std::move(store_client)} {}
 
 caf::behavior router_actor::make_behavior() {
+  state_.follow_catalogue([this](const actors::catalogue_view&) { follow_nats(); });
   watch_delegations();
   step();
   return caf::message_handler{[this](runtime::tick_atom) { step(); }}
       .or_else(store_.handler())
       .or_else(state_.handler());
+}
+
+void router_actor::follow_nats() {
+  if (state_.catalogue().stored.head_version == 0) // the store may have lost it
+    return;
+  const auto nats = actors::nats_among(state_.catalogue().classes);
+  for (const auto& router : routers_->all()) {
+    std::vector<ip_prefix> pools;
+    for (const auto& nat : nats)
+      if (nat.tenant == router->plan().tenant)
+        pools.append_range(nat.pool.addresses);
+    router->set_nat_pools(std::move(pools));
+  }
 }
 
 void router_actor::watch_delegations() {

@@ -28,6 +28,7 @@ public:
 private:
   void step();
   void tell_next_hops();
+  void follow_nats();
   void watch_delegations();
   void publish_delegations();
   void note_leases();

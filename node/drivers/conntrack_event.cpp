@@ -7,6 +7,7 @@
 #include <cstring>
 
 #include <arpa/inet.h>
+#include <linux/netfilter/nf_conntrack_common.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
 
@@ -119,6 +120,7 @@ std::optional<conntrack_event> read_conntrack_event(std::span<const std::byte> m
                         zone_of(of_original),
                         all.number<std::uint32_t>(CTA_MARK),
                         std::chrono::seconds{all.number<std::uint32_t>(CTA_TIMEOUT)}};
+  entry.is_answered = (all.number<std::uint32_t>(CTA_STATUS) & IPS_SEEN_REPLY) != 0;
   if (const auto tcp = all.nested(CTA_PROTOINFO).nested(CTA_PROTOINFO_TCP); tcp.has(CTA_PROTOINFO_TCP_STATE))
     entry.state = static_cast<model::tcp_state>(tcp.number<std::uint8_t>(CTA_PROTOINFO_TCP_STATE));
   return conntrack_event{entry, kind == IPCTNL_MSG_CT_DELETE};

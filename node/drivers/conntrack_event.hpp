@@ -26,6 +26,8 @@ struct conntrack_entry {
   /// An event of a change has these only if they are what has changed.
   std::chrono::seconds timeout{0};
   std::optional<model::tcp_state> state{};
+  /// It has had a packet in the direction of replies.
+  bool is_answered = false;
 
   bool operator==(const conntrack_entry&) const = default;
 };

@@ -32,24 +32,41 @@ constexpr std::chrono::milliseconds session_news_delay{20};
 class conntrack_sessions::worker final : public conntrack_listener {
 public:
   worker(std::string network_namespace, conntrack_follower follower, conntrack_editor editor, const arm_prefixes& arms,
-         std::atomic<std::uint64_t>& lost)
+         std::atomic<std::uint64_t>& lost, std::shared_ptr<nat_function> nat)
       : network_namespace_{std::move(network_namespace)}, follower_{std::move(follower)}, editor_{std::move(editor)},
         lost_{lost}, tracker_{[arms](const conntrack_entry& entry) {
           return entry.mark != conntrack_reservations::mark && !arms.ipv4.contains(entry.original.source);
-        }} {}
+        }},
+        nat_{std::move(nat)} {}
 
-  void began(const conntrack_entry& entry) override { tracker_.began(entry); }
+  void began(const conntrack_entry& entry) override {
+    tracker_.began(entry);
+    if (nat_)
+      nat_->began(entry);
+  }
   void ended(const conntrack_entry& entry) override {
     tracker_.ended(entry);
     reservations_.note_ended(entry);
+    if (nat_)
+      nat_->ended(entry);
   }
-  void dump_began() override { tracker_.dump_began(); }
+  void dump_began() override {
+    tracker_.dump_began();
+    if (nat_)
+      nat_->dump_began();
+  }
   void listed(const conntrack_entry& entry) override {
     tracker_.listed(entry);
     if (entry.mark == conntrack_reservations::mark)
       reservations_.note_found(entry);
+    if (nat_)
+      nat_->listed(entry);
   }
-  void dump_ended() override { tracker_.dump_ended(); }
+  void dump_ended() override {
+    tracker_.dump_ended();
+    if (nat_)
+      nat_->dump_ended();
+  }
 
   void listen(std::function<void(actors::session_news)> listener) {
     listener_ = std::move(listener);
@@ -94,7 +111,7 @@ public:
     const bool is_waiting = has_time_to_wait();
     if (!is_waiting)
       tell();
-    std::optional<session_clock::time_point> out;
+    auto out = nat_ ? std::optional{nat_->look([this] { read_events(); })} : std::nullopt;
     for (const auto& due :
          {tracker_.next_due(), follower_.next_dump(), is_waiting ? std::optional{next_news_} : std::nullopt})
       if (due && (!out || *due < *out))
@@ -103,12 +120,13 @@ public:
   }
 
   void close() {
+    if (nat_)
+      nat_->close();
     if (listener_)
       listener_({.has_closed = true});
   }
   [[nodiscard]] int events_descriptor() const noexcept { return follower_.events_descriptor(); }
 
-private:
   void read_events() {
     tracker_.set_time(session_clock::now());
     (void)follower_.read(*this); // it dumps again
@@ -116,6 +134,7 @@ private:
     reservations_.make_missing();
   }
 
+private:
   void read_some() {
     read_events();
     const auto due = tracker_.due(session_entries_at_once);
@@ -186,15 +205,67 @@ private:
   conntrack_editor editor_;
   std::atomic<std::uint64_t>& lost_;
   session_tracker tracker_;
+  const std::shared_ptr<nat_function> nat_;
   conntrack_reservations reservations_{editor_};
   std::function<void(actors::session_news)> listener_;
   session_clock::time_point next_news_{};
   std::optional<std::chrono::seconds> established_timeout_;
 };
 
+class conntrack_sessions::nat_calls final : public actors::nat_table {
+public:
+  explicit nat_calls(conntrack_sessions& of) : of_{of} {}
+
+  void listen(std::function<void(actors::nat_news)> listener) override {
+    add([listener = std::move(listener)](nat_function& nat, worker&) mutable { nat.listen(std::move(listener)); });
+  }
+  void set_pool(model::nat_pool pool, std::function<void(std::string)> done) override {
+    add([pool = std::move(pool), done = std::move(done)](nat_function& nat, worker&) {
+      auto refusal = nat.set_pool(pool);
+      nat.flush();
+      done(std::move(refusal));
+    });
+  }
+  void set_forwards(std::vector<model::nat_mapping> forwards) override {
+    add([forwards = std::move(forwards)](nat_function& nat, worker&) mutable {
+      nat.set_forwards(std::move(forwards));
+    });
+  }
+  void adopt(std::uint16_t group, std::vector<model::nat_mapping> mappings) override {
+    add([group, mappings = std::move(mappings)](nat_function& nat, worker&) { nat.adopt(group, mappings); });
+  }
+  void allocate(std::set<std::uint16_t> groups, session_clock::time_point until, std::function<void()> done) override {
+    add([groups = std::move(groups), until, done = std::move(done)](nat_function& nat, worker& at) {
+      nat.compare([&at] { at.read_events(); });
+      nat.allocate(groups, until);
+      at.read_events();
+      nat.flush();
+      if (done)
+        done();
+    });
+  }
+
+private:
+  void add(std::move_only_function<void(nat_function&, worker&)> job) {
+    of_.add([&nat = *of_.nat_, job = std::move(job)](worker& at) mutable {
+      at.read_events();
+      job(nat, at);
+    });
+  }
+
+  conntrack_sessions& of_;
+};
+
 expected<std::shared_ptr<conntrack_sessions>, std::string>
 conntrack_sessions::open(const std::string& network_namespace, const arm_prefixes& arms,
-                         std::atomic<std::uint64_t>& lost) {
+                         std::atomic<std::uint64_t>& lost, bool is_nat) {
+  std::shared_ptr<nat_function> nat;
+  if (is_nat) {
+    auto sets = set_elements::open(network_namespace, nat_table_name);
+    if (!sets)
+      return unexpected{sets.error()};
+    nat = std::make_shared<nat_function>(network_namespace, std::move(*sets));
+  }
   auto follower = conntrack_follower::open(network_namespace, {.follows_changes = true});
   if (!follower)
     return unexpected{follower.error()};
@@ -210,15 +281,17 @@ conntrack_sessions::open(const std::string& network_namespace, const arm_prefixe
     return unexpected{"cannot identify the instance's namespace: " + std::generic_category().message(errno)};
   try {
     return std::shared_ptr<conntrack_sessions>{new conntrack_sessions{
-        std::make_unique<worker>(network_namespace, std::move(*follower), std::move(*editor), arms, lost),
-        hash_text(boot, cookie)}};
+        std::make_unique<worker>(network_namespace, std::move(*follower), std::move(*editor), arms, lost, nat),
+        hash_text(boot, cookie), nat}};
   } catch (const std::system_error& refusal) {
     return unexpected{"cannot start a thread that follows conntrack: " + refusal.code().message()};
   }
 }
 
-conntrack_sessions::conntrack_sessions(std::unique_ptr<worker> made, std::uint64_t identity)
-    : identity_{identity}, worker_{std::move(made)}, wake_{::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)} {
+conntrack_sessions::conntrack_sessions(std::unique_ptr<worker> made, std::uint64_t identity,
+                                       std::shared_ptr<nat_function> nat)
+    : identity_{identity}, worker_{std::move(made)}, nat_{std::move(nat)},
+      nat_calls_{nat_ ? std::make_unique<nat_calls>(*this) : nullptr}, wake_{::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)} {
   if (!wake_)
     throw std::system_error{errno, std::generic_category()};
   thread_ = std::jthread{[this](const std::stop_token& stop) { run(stop); }};
@@ -242,6 +315,14 @@ void conntrack_sessions::report_all(bool is_leaving) {
 
 void conntrack_sessions::edit(actors::session_edits edits, std::function<void(std::vector<bool>)> done) {
   add([edits = std::move(edits), done = std::move(done)](worker& at) { done(at.edit(edits)); });
+}
+
+actors::nat_table* conntrack_sessions::nat() {
+  return nat_calls_.get();
+}
+
+std::optional<nat_use> conntrack_sessions::use_of_nat() const {
+  return nat_ ? nat_->use() : std::nullopt;
 }
 
 void conntrack_sessions::add(std::move_only_function<void(worker&)> job) {

@@ -1,11 +1,13 @@
 #pragma once
 // The sessions of one instance, in its namespace's conntrack: a thread follows the events, reads the entries that are
-// worth storing (session_tracker.hpp), and makes and deletes those that it is told to.
+// worth storing (session_tracker.hpp), and makes and deletes those that it is told to. The same thread keeps the
+// mappings of a carrier-grade NAT, as these follow the entries.
 //
 // Threading: as session_table. close() and the destructor wait for the thread.
 
 #include "node/config/arm_prefixes.hpp"
 #include "node/drivers/conntrack_reservations.hpp"
+#include "node/drivers/nat_function.hpp"
 #include "node/drivers/session_tracker.hpp"
 
 #include <atomic>
@@ -21,26 +23,35 @@ public:
   /// @param arms entries from these addresses are health checks. @param lost counts the events that are lost, and
   /// outlives close(). @error text for the operator.
   [[nodiscard]] static expected<std::shared_ptr<conntrack_sessions>, std::string>
-  open(const std::string& network_namespace, const arm_prefixes& arms, std::atomic<std::uint64_t>& lost);
+  open(const std::string& network_namespace, const arm_prefixes& arms, std::atomic<std::uint64_t>& lost,
+       bool is_nat = false);
   ~conntrack_sessions() override;
 
   [[nodiscard]] std::uint64_t identity() const override { return identity_; }
   void listen(std::function<void(actors::session_news)> listener) override;
   void report_all(bool is_leaving) override;
   void edit(actors::session_edits edits, std::function<void(std::vector<bool>)> done) override;
+  [[nodiscard]] actors::nat_table* nat() override;
+  /// Nothing unless it is a carrier-grade NAT.
+  [[nodiscard]] std::optional<nat_use> use_of_nat() const;
   /// Lets go of the namespace, which the kernel frees only then.
   void close();
 
 private:
   /// All that only the thread uses.
   class worker;
+  /// Turns calls into jobs of the thread.
+  class nat_calls;
 
-  conntrack_sessions(std::unique_ptr<worker> made, std::uint64_t identity);
+  conntrack_sessions(std::unique_ptr<worker> made, std::uint64_t identity, std::shared_ptr<nat_function> nat);
   void add(std::move_only_function<void(worker&)> job);
   void run(const std::stop_token& stop);
 
   const std::uint64_t identity_;
   std::unique_ptr<worker> worker_;
+  /// Both null unless it is a carrier-grade NAT.
+  const std::shared_ptr<nat_function> nat_;
+  const std::unique_ptr<nat_calls> nat_calls_;
   /// An eventfd that ends the thread's wait.
   const descriptor wake_;
   /// Guards these two.

@@ -2,8 +2,7 @@
 
 #include "base/log.hpp"
 #include "base/os/thread.hpp"
-
-#include <nftables/libnftables.h>
+#include "node/drivers/nftables.hpp"
 
 #include <array>
 #include <cerrno>
@@ -22,20 +21,6 @@ namespace {
 
 /// After a write has failed.
 constexpr int filter_retry_ms = 1000;
-
-/// @return what `commands` print. @error the first line of what nftables says.
-expected<std::string, std::string> run_nftables(const std::string& commands) {
-  // The library ends the process if it cannot open this socket.
-  if (const descriptor probe{::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER)}; !probe)
-    return unexpected{std::generic_category().message(errno)};
-  const std::unique_ptr<nft_ctx, void (*)(nft_ctx*)> context{nft_ctx_new(NFT_CTX_DEFAULT), nft_ctx_free};
-  if (!context || nft_ctx_buffer_output(context.get()) != 0 || nft_ctx_buffer_error(context.get()) != 0)
-    return unexpected{std::string{"out of memory"}};
-  if (nft_run_cmd_from_buffer(context.get(), commands.c_str()) == 0)
-    return std::string{nft_ctx_get_output_buffer(context.get())};
-  const std::string said = nft_ctx_get_error_buffer(context.get());
-  return unexpected{said.substr(0, said.find('\n'))};
-}
 
 std::optional<std::string> list_table(const std::string& table) {
   auto listed = run_nftables("list table netdev " + table);

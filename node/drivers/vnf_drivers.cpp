@@ -231,9 +231,10 @@ void vnf_drivers::note_started(const instance_spec& spec, const started_instance
   std::shared_ptr<conntrack_sessions> sessions;
   if (const auto& of = spec.vnf_class;
       has_namespace && model::traits_of_driver(of.driver).has_conntrack && of.stateful &&
-      of.sessions.value_or(of.driver == "netns" && of.mode != model::vnf_mode::mirror && of.transfer.take.empty() &&
-                           backend_of(spec.name)->is_kernel_alone(spec.name))) {
-    if (auto opened = conntrack_sessions::open(started.network_namespace, prefixes_, lost_conntrack_events_))
+      (of.nat || of.sessions.value_or(of.driver == "netns" && of.mode != model::vnf_mode::mirror &&
+                                      of.transfer.take.empty() && backend_of(spec.name)->is_kernel_alone(spec.name)))) {
+    if (auto opened =
+            conntrack_sessions::open(started.network_namespace, prefixes_, lost_conntrack_events_, of.nat.has_value()))
       sessions = std::move(*opened);
     else
       spdlog::warn("the connections of instance {} will not outlive it: {}", spec.name, opened.error());
@@ -244,6 +245,7 @@ void vnf_drivers::note_started(const instance_spec& spec, const started_instance
   auto& its = slots_[spec.name];
   its.translations = has_namespace ? spec.translations : "";
   its.is_mirror = spec.mode == model::vnf_mode::mirror;
+  its.vnf_class = spec.vnf_class.name;
   if (conntrack)
     conntracks_[spec.name].swap(conntrack);
 }
@@ -258,6 +260,16 @@ std::shared_ptr<actors::session_table> vnf_drivers::sessions_of(const std::strin
   const std::lock_guard lock{mutex_};
   const auto found = sessions_.find(instance);
   return found == sessions_.end() ? nullptr : found->second;
+}
+
+void vnf_drivers::each_nat(
+    const std::function<void(const std::string&, const std::string&, const nat_use&)>& take) const {
+  std::unique_lock lock{mutex_};
+  const auto all = sessions_;
+  lock.unlock();
+  for (const auto& [instance, sessions] : all)
+    if (const auto use = sessions->use_of_nat())
+      take(instance, slot_of(instance).vnf_class, *use);
 }
 
 void vnf_drivers::stop_following(const std::string& instance) {
@@ -321,13 +333,17 @@ expected<actors::started_vnf, std::string> vnf_drivers::start(const model::vnf_i
                    : expected<void, std::string>{};
   if (wired)
     wired = on_switch_.plug(instance.name, arms, spec.ports.has_value());
+  if (wired)
+    note_started(spec, *started);
+  if (wired && vnf_class.nat && !sessions_of(instance.name))
+    wired = unexpected{std::string{"the edge cannot follow the NAT's conntrack; its log says why"}};
   if (!wired) {
+    stop_following(instance.name);
     remove_mirror_wire(instance.name);
     (void)backend->second->stop(instance.name);
     release_slot(instance.name);
     return unexpected{wired.error()};
   }
-  note_started(spec, *started);
   std::filesystem::create_directories(hosted_, seen_below);
   std::ofstream file{record, std::ios::binary};
   file << arm_settings() << '\n'
@@ -359,6 +375,9 @@ instance_spec vnf_drivers::spec_of(const model::vnf_instance& instance, const mo
   spec.forwards_ipv6 = has_ipv6_;
   spec.mtu = mtu_;
   spec.path_vlans = vnf_class.rewrites ? dataplane::max_path_vlan : 0;
+  if (vnf_class.nat) // before `setup`, which may set other time-outs
+    spec.prepare = [name = vnf_namespace(instance.name, instance.generation),
+                    pool = *vnf_class.nat](const sandbox_step&) { return prepare_nat(name, pool); };
   spec.mode = vnf_class.mode;
   spec.translations = vnf_class.translations;
   spec.ports = vnf_class.ports;

@@ -30,6 +30,7 @@ class conntrack_sessions;
 class conntrack_translations;
 class host_filter;
 class image_store;
+struct nat_use;
 
 /// The node whose instances they are.
 struct hosting_node {
@@ -77,6 +78,8 @@ public:
   /// The end of what the instance has written here, over all its starts. Nothing if this edge has never started it.
   [[nodiscard]] std::optional<std::string> log(const std::string& instance) const;
 
+  /// Calls `take` with the name and the class of each instance of a carrier-grade NAT, and the use of its blocks.
+  void each_nat(const std::function<void(const std::string&, const std::string&, const nat_use&)>& take) const;
   /// Stops whatever runs or an earlier process left, but those named. @error text for the operator.
   [[nodiscard]] expected<void, std::string> stop_all(const std::set<std::string>& spared = {});
 
@@ -89,6 +92,7 @@ private:
     /// These are set once it has started.
     std::string translations{};
     bool is_mirror = false;
+    std::string vnf_class{};
     /// Interrupts its start.
     std::stop_source start{std::nostopstate};
   };

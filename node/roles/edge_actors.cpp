@@ -208,6 +208,7 @@ std::vector<runtime::child_spec> edge_children(edge_surroundings in) {
     settings.reserve = here->kept.reserve;
     settings.tenants =
         here->ports.attachments | std::views::transform(&actors::attachment_view::tenant) | std::ranges::to<std::set>();
+    settings.is_border = std::ranges::any_of(here->self.attachments, &attachment_config::is_border);
     constexpr std::size_t entries_of_module = 256;
     settings.most_modules_ahead = room_for(here->config, entries_of_module);
     settings.node = here->self.name;

@@ -7,6 +7,7 @@
 #include "actors/model/flow_ending.hpp"
 #include "actors/model/keys.hpp"
 #include "actors/model/move_request.hpp"
+#include "actors/model/nat_rows.hpp"
 #include "actors/model/reload_notice.hpp"
 #include "actors/model/secret_row.hpp"
 #include "actors/model/subscriber_keys.hpp"
@@ -40,7 +41,7 @@ bool edge_writes(std::string_view node, const store::operation_view& write) {
   case store::table::mappings: return true;
   case store::table::sets:
     return write.key == model::keys::set_room(node) || write.key.starts_with(model::delegated_prefix::all) ||
-           write.key.starts_with(model::flow_ending::all) ||
+           write.key.starts_with(model::flow_ending::all) || write.key.starts_with(model::nat_keys::all_heartbeats) ||
            write.key.starts_with(model::subscriber_keys::all_seen_leases) ||
            (write.key.starts_with(model::subscriber_keys::all_usage) &&
             write.key.substr(write.key.rfind('/') + 1) == node);
@@ -52,7 +53,8 @@ bool edge_writes(std::string_view node, const store::operation_view& write) {
     return write.key == model::secret_row::key
                ? write.what == store::operation_view::kind::put_if_absent
                : write.key == model::secret_row::confirmation_key(node) ||
-                     write.key == model::keys::drain_report(node) || write.key == model::reload_notice::key(node);
+                     write.key == model::keys::drain_report(node) || write.key == model::reload_notice::key(node) ||
+                     write.key.starts_with(model::nat_keys::all_owners);
   default: return false;
   }
 }

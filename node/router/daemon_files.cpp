@@ -32,9 +32,15 @@ std::string bfd_interface(const routed_attachment& on, std::chrono::milliseconds
 }
 
 /// The attachment's table of one family, what is announced from it, and its way into the kernel.
-std::string table_of(const routed_attachment& on, const bgp_config& bgp, ip_family family, bool announces) {
+std::string table_of(const routed_attachment& on, const bgp_config& bgp, ip_family family, bool announces,
+                     const std::vector<ip_prefix>& nat_pools) {
+  auto announced = bgp.announce;
+  for (const auto& pool : nat_pools)
+    if (on.config->is_border() &&
+        std::ranges::none_of(bgp.announce, [&](const auto& own) { return own.length > 0 && own.contains(pool); }))
+      announced.push_back(pool);
   std::string routes;
-  for (const auto& prefix : bgp.announce)
+  for (const auto& prefix : announced)
     if (announces && prefix.address.family == family)
       routes += "  route " + to_string(prefix) + " blackhole;\n";
   return fmt::format("ipv{0} table {1}_v{0};\n"
@@ -61,9 +67,9 @@ std::string session_of(const router_plan& plan, const routed_attachment& on, con
   const auto& peer = bgp.neighbours[index];
   const auto family = peer.address.family;
   std::vector<prefix_range> own;
-  own.reserve(plan.own_prefixes.size());
-  for (const auto& prefix : plan.own_prefixes)
-    own.push_back({prefix, prefix.address.bits()});
+  for (const auto* prefixes : {&plan.own_prefixes, &mode.nat_pools})
+    for (const auto& prefix : *prefixes)
+      own.push_back({prefix, prefix.address.bits()});
   return fmt::format(R"(protocol bgp {name} {{
   local {local} as {local_as};
   neighbor {peer} as {peer_as};
@@ -166,7 +172,8 @@ expected<std::string, std::string> bird_file(const router_plan& plan, const bgp_
     if (bgp->bfd.count() != 0)
       bfd += bfd_interface(on, bgp->bfd, mode.is_patient);
     for (const auto family : {ip_family::v4, ip_family::v6})
-      protocols += table_of(on, *bgp, family, mode.announces && !mode.missing_at(on, family).is_isolated);
+      protocols +=
+          table_of(on, *bgp, family, mode.announces && !mode.missing_at(on, family).is_isolated, mode.nat_pools);
     for (std::size_t i = 0; i < bgp->neighbours.size(); ++i) {
       const auto password = bird_password(bgp->neighbours[i].password_file);
       if (!password)

@@ -17,6 +17,8 @@ struct bgp_mode {
   bool is_patient = false;
   /// By the daemons' name for an attachment, and IP version. Absent: nothing is.
   std::map<std::pair<std::string, ip_family>, actors::missing_reach> missing{};
+  /// The public addresses of the tenant's NATs, which borders announce beside `announce`.
+  std::vector<ip_prefix> nat_pools{};
 
   [[nodiscard]] actors::missing_reach missing_at(const routed_attachment& on, ip_family family) const;
   bool operator==(const bgp_mode&) const = default;

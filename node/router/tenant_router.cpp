@@ -13,6 +13,8 @@ namespace {
 
 /// Holds 0 while the edge attracts traffic, for the next process.
 constexpr auto unfit_file = "unfit";
+/// One prefix a line, so that a reload withdraws none.
+constexpr auto nat_pools_file = "nat-pools";
 
 /// In place, and never empty: keepalived reads a file when it is closed.
 void write_number(const std::filesystem::path& file, unsigned number) {
@@ -99,6 +101,19 @@ tenant_router::tenant_router(router_plan plan, std::filesystem::path directory, 
     needed_.push_back(&bird_);
   else
     bird_.stop();
+  std::ifstream pools{directory_ / nat_pools_file};
+  for (std::string line; std::getline(pools, line);)
+    if (const auto pool = parse_prefix(line))
+      nat_pools_.push_back(*pool);
+}
+
+void tenant_router::set_nat_pools(std::vector<ip_prefix> pools) {
+  if (pools == nat_pools_)
+    return;
+  nat_pools_ = std::move(pools);
+  std::ofstream file{directory_ / nat_pools_file};
+  for (const auto& pool : nat_pools_)
+    file << to_string(pool) << '\n';
 }
 
 void tenant_router::step(bgp_mode mode, actors::edge_offers& offers) {
@@ -110,6 +125,7 @@ void tenant_router::step(bgp_mode mode, actors::edge_offers& offers) {
   for (const auto& on : plan_.attachments)
     for (const auto family : {ip_family::v4, ip_family::v6})
       mode.missing[{on.interface, family}] = offers.missing(on.config->name, family);
+  mode.nat_pools = nat_pools_;
   const auto configured = mode_ == mode ? expected<void, std::string>{} : configure(mode);
   keep_daemons(configured ? "" : configured.error());
   if (has_changed || now >= sessions_due_) {
@@ -175,7 +191,7 @@ bool tenant_router::was_attracting() const {
 bool tenant_router::prepare_pause() {
   if (!bird_.is_running())
     return false;
-  auto patient = mode_.value_or(bgp_mode{.announces = was_attracting()});
+  auto patient = mode_.value_or(bgp_mode{.announces = was_attracting(), .nat_pools = nat_pools_});
   patient.is_patient = true;
   if (const auto done = configure(patient); !done)
     spdlog::warn("BFD sessions may end while the edge restarts: {}", done.error());

@@ -35,8 +35,10 @@ public:
   tenant_router(router_plan plan, std::filesystem::path directory, kernel_routes kernel);
 
   /// Call it several times within a BFD or VRRP time-out. @param mode `announces` also lets VRRP be master;
-  /// `missing` is taken from `offers`.
+  /// `missing` is taken from `offers`, and `nat_pools` from set_nat_pools().
   void step(bgp_mode mode, actors::edge_offers& offers);
+  /// They stay, also for the next process, until they are set again.
+  void set_nat_pools(std::vector<ip_prefix> pools);
   /// Whether the last step, of this process or the one before, attracted traffic.
   [[nodiscard]] bool was_attracting() const;
   /// The switch is about to pause: BFD sessions are to outlast that. @return whether there is any to tell.
@@ -60,6 +62,7 @@ private:
   std::vector<route_follower> followers_;
   kept_daemon bird_, keepalived_, dnsmasq_;
   std::vector<kept_daemon*> needed_;
+  std::vector<ip_prefix> nat_pools_;
   /// What the daemons have; nothing before the first step.
   std::optional<bgp_mode> mode_;
   std::chrono::steady_clock::time_point sessions_due_;

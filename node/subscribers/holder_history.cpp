@@ -68,6 +68,23 @@ std::vector<held_address> held_at(const std::vector<held_address>& history, unix
   return latest | std::views::values | std::ranges::to<std::vector>();
 }
 
+std::vector<held_address> held_around(const std::vector<held_address>& history, unix_ms when) {
+  std::vector<held_address> out;
+  const held_address *before = nullptr, *after = nullptr;
+  for (const auto& each : history)
+    if (each.held.covers(when))
+      out.push_back(each);
+    else if (each.held.since > when)
+      after = after != nullptr ? after : &each;
+    else if (before == nullptr || each.held.until >= before->held.until)
+      before = &each;
+  if (out.empty())
+    for (const auto* each : {before, after})
+      if (each != nullptr)
+        out.push_back(*each);
+  return out;
+}
+
 void forget_history(const set_rows& rows, unix_ms before) {
   const auto erase_old = [&](std::string_view keys, const auto& tenure_in) {
     rows.scan(keys, [&](const std::vector<store::entry>& page) {

@@ -31,6 +31,9 @@ void keep_in_history(const held_address& one, store::batch& to);
 /// Those that last at that time. Where gateways contradict each other about a prefix, the one that began last.
 [[nodiscard]] std::vector<held_address> held_at(const std::vector<held_address>& history, unix_ms when);
 
+/// All that last at that time. Where none does, the last one before it and the first one after it.
+[[nodiscard]] std::vector<held_address> held_around(const std::vector<held_address>& history, unix_ms when);
+
 /// Erases what ended before that time. Cost: a scan of all history.
 void forget_history(const set_rows& rows, unix_ms before);
 

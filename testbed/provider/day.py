@@ -10,14 +10,15 @@ from testbed import ClusterFile, Failure, Lab, eventually
 from testbed.provider import records
 from testbed.provider.forbidden import Counter, Knocking
 from testbed.provider.known_failures import issue_of
-from testbed.provider.network import ADULT, DELEGATED, DELEGATOR, GOOD, MALICIOUS, PUBLIC, SUBSCRIBER, Addresses, await_whole
+from testbed.provider.network import ADULT, DELEGATED, DELEGATOR, GOOD, MALICIOUS, SUBSCRIBER, Addresses, await_whole, public_address
 from testbed.provider.status import StatusWatch
 from testbed.provider.traffic import Traffic
 from testbed.report import Report
 
 # More addresses of the host `subscriber`: enough for both NATs to have some.
 KID = Addresses("10.1.0.8", "2001:db8:100::8")
-RESIDENTS = [*SUBSCRIBER, *KID, "10.1.0.9", "10.1.0.10", "10.1.0.11"]
+RESIDENTS = [*SUBSCRIBER, *KID, "10.1.0.41", "10.1.0.72", "10.1.0.90"]
+PUBLIC = sorted({public_address(address) for address in RESIDENTS if ":" not in address})
 # Subscribers whose only traffic is that of an event.
 DEBTOR = Addresses("10.1.0.12", "2001:db8:100::12")
 SAVER = Addresses("10.1.0.13", "2001:db8:100::13")
@@ -37,7 +38,6 @@ class Event:
     happen: Callable[["Day"], contextlib.AbstractContextManager[object]]
     is_outage: bool = False
     loses_records: bool = False
-    moves_nat: bool = False
 
 
 def reference_file() -> ClusterFile:
@@ -62,16 +62,14 @@ class Day:
         self._all_traffic: list[Traffic] = []
         self._first_ports = itertools.count(10_000, PORTS_PER_VISIT)
         self._findings: dict[str, list[str]] = {}
-        self._stand_ins: dict[str, str] = {}
         await_whole(lab)
         lab["upstream"].start_program("sites", *GOOD).expect("listening")
         lab["delegator"].start_program("delegator", DELEGATOR, DELEGATED).expect("listening")
         self._records = records.Records(lab)
         self._forbid()
         self.begin_traffic("subscriber", RESIDENTS)
-        self._public = self.traffic["subscriber"].outcomes(0)
-        seen = {seen for source, seen in self._public.items() if ":" not in source}
-        self.find("IPv4 leaves by both NATs", [] if seen == set(PUBLIC) else [f"it is seen as {seen}"])
+        self._check_public_addresses()
+        self._check_both_nats()
         self._status = StatusWatch(lab, self.traffic["subscriber"])
         self._conclude()
 
@@ -113,6 +111,9 @@ class Day:
     def find(self, check: str, problems: list[str]) -> None:
         self._findings.setdefault(check, []).extend(problems)
 
+    def show(self, what: str, value: str) -> None:
+        self._report.figure(what, value)
+
     def _timeout_s(self, check: str) -> float:
         return KNOWN_TIMEOUT_S if issue_of(check, self._event) else TIMEOUT_S
 
@@ -127,20 +128,18 @@ class Day:
         for check, counter in self.forbidden.items():
             self.find(check, [f"{packets} packets"] if (packets := counter.take()) else [])
 
-    def _check_public_addresses(self, since: float, has_moved: bool) -> None:
-        residents = self.traffic["subscriber"]
-        if has_moved:  # whose flows have gone to the other NAT keeps that one while it has flows there
-            residents.await_outcome(True, since, TIMEOUT_S)
-            self._stand_ins = {source: now for source, now in residents.outcomes(since).items() if now}
+    def _check_public_addresses(self) -> None:
+        seen = {(probe.source, probe.seen_as) for probe in self.traffic["subscriber"].probes if probe.seen_as}
+        self.find("subscribers have their public addresses",
+                  [f"{source} had {as_seen}" for source, as_seen in seen if as_seen != (source if ":" in source else public_address(source))])
 
-        def strays() -> list[str]:
-            now = residents.outcomes(since)
-            return [f"{source} has {now.get(source)}" for source, own in self._public.items()
-                    if now.get(source) not in (own, self._stand_ins.get(source, own))]
+    def _check_both_nats(self) -> None:
+        def idle() -> list[str]:
+            return [nat for nat in ("cgnat-1", "cgnat-2") if "dst=198.51.100." not in self.lab[nat].sh("cat /proc/net/nf_conntrack")]
 
         with contextlib.suppress(Failure):
-            eventually(lambda: not strays(), "as in the morning", TIMEOUT_S)
-        self.find("subscribers have their public addresses", strays())
+            eventually(lambda: not idle(), "both translate", TIMEOUT_S)
+        self.find("IPv4 leaves by both NATs", [f"{nat} has no connection" for nat in idle()])
 
     def _conclude(self) -> None:
         held = [check for check, problems in self._findings.items() if not problems]
@@ -165,8 +164,8 @@ class Day:
             self.find("status is true", self._status.take_problems(since))
         await_whole(self.lab)
         since = time.monotonic()
-        self._check_public_addresses(since, event.moves_nat)
         self._check_traffic(self.traffic, since)
+        self._check_public_addresses()
         for host, traffic in self.traffic.items():
             if self._findings[f"connections of {host} live"]:  # the next event needs new ones in their place
                 self.find(f"new connections of {host} are made", traffic.broken_connections(TIMEOUT_S))

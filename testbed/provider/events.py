@@ -1,6 +1,7 @@
 """What happens in a day, and in which order."""
 
 import contextlib
+import datetime
 import functools
 import random
 from collections.abc import Iterator
@@ -13,6 +14,7 @@ from testbed.provider.network import ADULT, GOOD, SUBSCRIBER, birdc
 from testbed.provider.plans import SLOW, SLOW_KBPS, await_plan, exceed_slow_plan
 
 NODES = ("sub1", "border1", "dc1", "store3", "sub2", "border2", "dc2")
+MORE_PUBLIC = "198.19.0.0/23"
 
 
 @contextlib.contextmanager
@@ -132,6 +134,17 @@ def give_faster_plan(day: Day) -> Iterator[None]:
 
 
 @contextlib.contextmanager
+def grow_the_pool(day: Day) -> Iterator[None]:
+    cgnat = day.lab.file.copy().vnf_class("cgnat")
+    cgnat["nat"]["subscribers"].append("100.64.0.0/19")
+    cgnat["nat"]["pool"].append(MORE_PUBLIC)
+    day.lab.apply(vnf_classes=[cgnat])
+    eventually(lambda: day.lab["upstream"].sh(f"ip route show {MORE_PUBLIC}").count("nexthop") == 2, "both borders announce it", TIMEOUT_S)
+    yield
+    day.lab.glocal("vnf", "rollback", "cgnat")
+
+
+@contextlib.contextmanager
 def laptop_stays(day: Day) -> Iterator[None]:
     """A kid's, with a lease and an address by SLAAC. The broadband gateway tells one datacentre of its start, the other of its stop."""
     def tell(node: str, status: str) -> None:
@@ -150,12 +163,18 @@ def laptop_stays(day: Day) -> Iterator[None]:
     tell("dc1", "Start")
     eventually(have_all_edges_the_change, "all edges know the new kid", TIMEOUT_S)
     day.begin_traffic("laptop", addresses)
+    connection = day.lab["laptop"].start_program("connection", client.address, GOOD.v4, "quiet")
+    public, then = connection.line().strip(), datetime.datetime.now(datetime.UTC).isoformat(timespec="milliseconds")
+    connection.finish()
     with day.forbidding("nothing of the laptop reaches the adult site", "laptop", addresses, ADULT):
         yield
     tell("dc2", "Stop")
     day.await_open("laptop", addresses, ADULT)
     day.traffic.pop("laptop").end()
     client.leave()
+    found = [(one["address"], one["label"]) for one in day.lab.glocal.json("nat", "who", public, "--at", then)["candidates"]]
+    day.show(f"who had {public} at {then}", ", ".join(f"{label} at {address}" for address, label in found))
+    day.find("the NAT knows who had the port", [] if (client.address, "lee") in found and len(set(dict(found))) == 1 else [f"{found}"])
 
 
 @contextlib.contextmanager
@@ -196,14 +215,13 @@ FAULTS = {"kill": kill, "cut off": cut_off, "drain": drain, "reload": reload}
 def fault_of(fault: str, node: str) -> Event:
     # A subscriber's flows are counted at its edge, and the collector is at store3.
     loses_records = (node.startswith("sub") and fault != "drain") or (node, fault) == ("store3", "cut off")
-    return Event(f"{fault} {node}", functools.partial(FAULTS[fault], node), loses_records=loses_records,
-                 moves_nat=node.startswith("dc") and fault != "reload")
+    return Event(f"{fault} {node}", functools.partial(FAULTS[fault], node), loses_records=loses_records)
 
 
 EVENTS = {event.name: event for event in (
     Event("block a site by a set", block_by_set), Event("block a site by a service", block_by_service),
     Event("block a site at the firewalls", block_at_firewalls), Event("suspend a subscriber", suspend),
-    Event("give a subscriber a faster plan", give_faster_plan),
+    Event("give a subscriber a faster plan", give_faster_plan), Event("grow the NAT's pool", grow_the_pool),
     Event("lose the Internet", lose_the_internet, is_outage=True), Event("lose the store", lose_the_store, is_outage=True),
     *(fault_of(fault, node) for fault in FAULTS for node in NODES))}
 VISITORS = ("laptop", "home")

@@ -17,8 +17,12 @@ class Addresses(NamedTuple):
 SUBSCRIBER = Addresses("10.1.0.7", "2001:db8:100::7")
 GATEWAY = Addresses("10.1.0.1", "2001:db8:100::1")
 GOOD, ADULT, MALICIOUS = (Addresses(f"192.0.2.{number}", f"2001:db8:f::{number}") for number in (9, 18, 66))
-PUBLIC = ("198.51.100.1", "198.51.100.2")
 DELEGATOR, DELEGATED = "2001:db8:101::68", "2001:db8:100:100::"
+
+
+def public_address(subscriber: str) -> str:
+    """Sixteen subscribers share one."""
+    return f"198.51.100.{int(subscriber.rpartition('.')[2]) // 16}"
 
 
 def masters(lab: Lab, address: str) -> list[str]:
@@ -33,7 +37,7 @@ def birdc(lab: Lab, router: str, *command: str) -> str:
 
 def is_routed(lab: Lab) -> bool:
     """The upstream router has both borders for all that they announce, and the preferred edge is the subscribers' gateway."""
-    announced = lab.file.attachment("border1")["bgp"]["announce"]
+    announced = [*lab.file.attachment("border1")["bgp"]["announce"], *lab.file.vnf_class("cgnat").get("nat", {}).get("pool", [])]
     routes = lab["upstream"].sh("; ".join(f"ip -{6 if ':' in prefix else 4} route show {prefix}" for prefix in announced))
     return routes.count("nexthop") == 2 * len(announced) and all(masters(lab, address) == ["sub1"] for address in GATEWAY)
 

@@ -28,6 +28,13 @@ flow_lookup::flow_lookup(const agent_context& context, command_queue& commands, 
       found_own_{std::move(found_own)}, decide_{std::move(decide)} {}
 
 void flow_lookup::look_up(std::vector<packet_in> packets) {
+  inbound_batches hairpins; // no row has their tuples
+  std::erase_if(packets, [&](const packet_in& packet) {
+    if (packet.reason == packet_in_reason::hairpin)
+      lead_into_nat(packet, hairpins);
+    return packet.reason == packet_in_reason::hairpin;
+  });
+  hand_over(std::move(hairpins));
   if (packets.empty())
     return;
   looked_up_ += packets.size();
@@ -41,7 +48,7 @@ void flow_lookup::look_up(std::vector<packet_in> packets) {
   context_.store.execute(
       std::move(operations),
       [this, packets = std::move(packets)](expected<std::vector<store::op_result>, store::store_error> results) {
-        std::map<std::uint64_t, packet_in_batch> inbound;
+        inbound_batches inbound, for_nats;
         for (std::size_t i = 0; i < packets.size(); ++i) {
           const auto& packet = packets[i];
           if (!results) {
@@ -59,8 +66,12 @@ void flow_lookup::look_up(std::vector<packet_in> packets) {
                           {"decided_by", record->initiator}});
           else if (packet.trace != 0)
             traces_.note(packet.trace, "looked_up", {{"in_store", false}});
+          if (!record && rules_.nats().is_for_pool(packet)) {
+            lead_into_nat(packet, for_nats);
+            continue;
+          }
           if (!record && rules_.takes_inbound(packet)) {
-            if (admits_inbound(packet))
+            if (admits_inbound(packet, packet.tuple))
               inbound[packet.rule_cookie].items.emplace_back(packet).tuple = packet.tuple.reversed();
             continue;
           }
@@ -82,13 +93,33 @@ void flow_lookup::look_up(std::vector<packet_in> packets) {
             found_own_({order.tenant, order.forward, order.path});
           paths_.install(order);
         }
-        for (auto& [cookie, batch] : inbound)
-          decide_(cookie, std::move(batch));
+        hand_over(std::move(inbound));
+        hand_over(std::move(for_nats));
       });
 }
 
-bool flow_lookup::admits_inbound(const packet_in& packet) {
-  if (policer_.admit(packet.tenant, packet.tuple, context_.now().time_since_epoch())) {
+void flow_lookup::hand_over(inbound_batches batches) const {
+  for (auto& [cookie, batch] : batches)
+    decide_(cookie, std::move(batch));
+}
+
+void flow_lookup::lead_into_nat(const packet_in& packet, inbound_batches& to) {
+  const auto entry =
+      rules_.nats().is_for_pool(packet) ? rules_.nats().entry_of(packet) : unexpected{drop_reason::reply_unknown_flow};
+  if (!entry)
+    return commands_.submit(refuse{packet.hold, refuse::verdict::drop, entry.error()});
+  if (!admits_inbound(packet, entry->inner.reversed()))
+    return;
+  auto& batch = to[entry->cookie];
+  auto& inner = batch.items.emplace_back(packet);
+  inner.reason = packet_in_reason::reply_rule;
+  inner.rule_cookie = entry->cookie;
+  inner.tuple = entry->inner;
+  batch.translated.push_back(packet.tuple.reversed());
+}
+
+bool flow_lookup::admits_inbound(const packet_in& packet, const five_tuple& tuple) {
+  if (policer_.admit(packet.tenant, tuple, context_.now().time_since_epoch())) {
     ++inbound_;
     return true;
   }

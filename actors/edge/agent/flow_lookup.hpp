@@ -34,7 +34,12 @@ public:
   [[nodiscard]] std::uint64_t inbound() const noexcept { return inbound_; }
 
 private:
-  [[nodiscard]] bool admits_inbound(const dataplane::packet_in& packet);
+  using inbound_batches = std::map<std::uint64_t, packet_in_batch>;
+
+  /// @param tuple as it reaches the subscriber.
+  [[nodiscard]] bool admits_inbound(const dataplane::packet_in& packet, const five_tuple& tuple);
+  void lead_into_nat(const dataplane::packet_in& packet, inbound_batches& to);
+  void hand_over(inbound_batches batches) const;
   void refuse_unknown(const dataplane::packet_in& packet, dataplane::drop_reason why);
 
   const agent_context& context_;

@@ -203,6 +203,14 @@ void packet_simulator::foretell_lookup(const std::shared_ptr<foretelling>& about
           looked_up.fields.push_back({"decided_by", record->initiator});
         }
         about->entries.push_back(foretold(std::move(looked_up)));
+        if (!record && rules_.nats().is_for_pool(packet)) {
+          const auto entry = rules_.nats().entry_of(packet);
+          if (!entry)
+            return verdict(*about, "dropped", context_.settings.node, std::string{to_string(entry.error())});
+          about->packet.rule_cookie = entry->cookie;
+          about->packet.tuple = entry->inner.reversed();
+          return foretell_decision_of(about);
+        }
         if (!record && rules_.takes_inbound(packet))
           return foretell_decision_of(about);
         if (!record) {

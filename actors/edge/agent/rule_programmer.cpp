@@ -19,7 +19,8 @@ void rule_programmer::stop() {
   rules_abandoned_.request_stop();
 }
 
-void rule_programmer::bind(const std::vector<service_binding>& services, const std::set<std::string>& rewriting) {
+void rule_programmer::bind(const std::vector<service_binding>& services, const std::set<std::string>& rewriting,
+                           std::vector<nat_class> nats) {
   by_cookie_.clear();
   by_name_.clear();
   bindings_ = services;
@@ -27,6 +28,8 @@ void rule_programmer::bind(const std::vector<service_binding>& services, const s
   for (const auto& each : bindings_)
     by_cookie_[each.cookie] = by_name_[each.service.name] = &each;
   auto rules = compile_rules(bindings_, rewriting);
+  nats_.bind(bindings_, std::move(nats));
+  nats_.add_rules(rules);
   auto of_sets = compile_set_rules(bindings_);
   if (rules_ && *rules_ == rules && *set_rules_ == of_sets)
     return;
@@ -78,7 +81,9 @@ void rule_programmer::submit_rules() {
   submitted_at_ = context_.now();
   if (std::exchange(awaits_sets_, !are_read(*submitted_set_rules_, sets)))
     context_.refresh_soon();
-  commands_.submit(with_sets(*compiled_, *submitted_set_rules_, sets));
+  auto order = with_sets(*compiled_, *submitted_set_rules_, sets);
+  nats_.add_pools(order);
+  commands_.submit(std::move(order));
 }
 
 void rule_programmer::follow_sets() {

@@ -4,6 +4,7 @@
 // Threading: used only from within the switch agent.
 
 #include "actors/edge/agent/command_queue.hpp"
+#include "actors/edge/agent/nat_entrance.hpp"
 #include "actors/edge/agent/rule_compiler.hpp"
 #include "actors/edge/shared/set_rules.hpp"
 
@@ -29,7 +30,8 @@ public:
   /// Has the compiler give up its work: the process waits for its thread.
   void stop();
   /// Replaces all services. The switch gets their rules when they are compiled.
-  void bind(const std::vector<service_binding>& services, const std::set<std::string>& rewriting);
+  void bind(const std::vector<service_binding>& services, const std::set<std::string>& rewriting,
+            std::vector<nat_class> nats = {});
 
   /// Gives the switch the sets that have been read. For members that have come or gone in place, it has running flows
   /// classified again.
@@ -47,6 +49,7 @@ public:
   /// attachment, so not for one that another edge has let pass.
   [[nodiscard]] bool takes_inbound(const dataplane::packet_in& packet) const;
 
+  [[nodiscard]] const nat_entrance& nats() const noexcept { return nats_; }
   [[nodiscard]] bool rewrites(const std::string& vnf_class) const { return rewriting_.contains(vnf_class); }
   [[nodiscard]] std::size_t services() const noexcept { return bindings_.size(); }
   /// The switch has yet to get the rules of the last bind().
@@ -63,6 +66,7 @@ private:
   command_queue& commands_;
   std::vector<service_binding> bindings_;
   std::set<std::string> rewriting_;
+  nat_entrance nats_{*context_.settings.sets};
   /// Into them: both are asked for each flow that ends.
   std::map<std::uint64_t, const service_binding*> by_cookie_;
   std::map<std::string_view, const service_binding*> by_name_;

@@ -254,6 +254,7 @@ void switch_agent::handle(std::span<const event> events) {
     case packet_in_reason::reply_rule:
     case packet_in_reason::possible_reply:
     case packet_in_reason::stray_reply:
+    case packet_in_reason::hairpin:
     case packet_in_reason::vnf_miss: to_look_up.push_back(packet); break;
     case packet_in_reason::rewritten:
       translated.items.push_back({{packet.tenant, packet.tuple, path_of_spi(packet.spi), packet.in_port},
@@ -311,7 +312,7 @@ void switch_agent::hand_over(std::uint64_t cookie, packet_in_batch batch) {
     const auto* binding = rules_.binding_of(cookie);
     if (binding == nullptr) // the switch's hold_timeout answers for them
       return;
-    const bool passes = binding->service.on_store_loss == model::fallback::pass &&
+    const bool passes = binding->service.on_store_loss == model::fallback::pass && late.translated.empty() &&
                         binding->service.affinity == model::affinity::strict && !state_.mode().is_current;
     for (const auto& packet : late.items)
       commands_.submit(
@@ -421,7 +422,7 @@ void switch_agent::subscribe() {
 }
 
 void switch_agent::bind(const bind_services& bindings) {
-  rules_.bind(bindings.services, bindings.rewriting);
+  rules_.bind(bindings.services, bindings.rewriting, bindings.nats);
   traces_.name_services(bindings.services);
   paths_.follow_rewriting(bindings.rewriting);
   modules_.follow_services(bindings.are_modules_on_demand);

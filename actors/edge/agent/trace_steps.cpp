@@ -55,6 +55,7 @@ const char* name_of(packet_in_reason reason) noexcept {
   case packet_in_reason::rewritten: return "a rewritten flow, whose replies may come by another edge";
   case packet_in_reason::possible_reply: return "possibly a reply of a flow not known here";
   case packet_in_reason::stray_reply: return "possibly a reply that comes by another way than its flow went";
+  case packet_in_reason::hairpin: return "from one public address of a NAT to another";
   case packet_in_reason::path_miss: return "path not known here";
   case packet_in_reason::vnf_miss: return "out of a function, of a flow not known here";
   case packet_in_reason::eid_miss: return "to an EID that another mapping system knows";

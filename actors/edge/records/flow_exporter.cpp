@@ -35,6 +35,7 @@ caf::behavior flow_exporter::make_behavior() {
   return {
       [this](const flows_recorded& news) { take(news); },
       [this](const translations_recorded& news) { take(news); },
+      [this](const blocks_recorded& news) { take(news); },
       [this](runtime::tick_atom) { tick(); },
   };
 }
@@ -75,7 +76,20 @@ void flow_exporter::take(const flows_recorded& news) {
   tick_later();
 }
 
+void flow_exporter::take(const blocks_recorded& news) {
+  for (const auto& event : news.items) {
+    const auto subscriber =
+        settings_.subscriber_of ? settings_.subscriber_of(news.tenant, event.subscriber, clock().now()) : std::string{};
+    writer_.add(
+        ipfix::port_block_event{news.tenant, std::chrono::system_clock::now(), event, subscriber, news.instance});
+  }
+  send_messages(false);
+  tick_later();
+}
+
 void flow_exporter::take(const translations_recorded& news) {
+  if (!settings_.has_translations)
+    return;
   const auto origin = clock_origin();
   for (const auto& [made, since, until] : news.items) {
     const ip_address nobody{.family = made.translated.source.family};

@@ -28,6 +28,8 @@ struct flow_exporter_settings {
   subscriber_lookup subscriber_of{};
   /// False: each direction of a flow gets a record.
   bool is_biflow = true;
+  /// False: a NAT's events are only those of its port blocks.
+  bool has_translations = true;
 };
 
 class flow_exporter : public runtime::observed_actor {
@@ -41,6 +43,7 @@ public:
 private:
   void take(const flows_recorded& news);
   void take(const translations_recorded& news);
+  void take(const blocks_recorded& news);
   /// Of its initiator, or else of its responder.
   [[nodiscard]] std::string subscriber_of(model::tenant_id tenant, const five_tuple& tuple,
                                           std::chrono::steady_clock::time_point began) const;

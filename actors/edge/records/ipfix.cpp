@@ -10,7 +10,7 @@ constexpr std::uint16_t version = 10, template_set_id = 2, variable_length = 0xf
 constexpr std::size_t message_header_bytes = 16, set_header_bytes = 4;
 /// A template for each family of a flow, and for each pair of families of a translation.
 constexpr std::uint16_t first_flow_template = 256, first_nat_template = 258;
-constexpr std::uint16_t options_template_set_id = 3, sampling_template = 262;
+constexpr std::uint16_t options_template_set_id = 3, sampling_template = 262, port_block_template = 263;
 /// RFC 5103 section 6.1: an element of this enterprise is IANA's of the same number, in the reverse direction.
 constexpr std::uint32_t reverse_enterprise = 29305;
 
@@ -45,6 +45,8 @@ enum class element : std::uint16_t {
   post_nat_destination_ipv6_address = 282,
   nat_pool_name = 284,
   observation_time_milliseconds = 323,
+  port_range_start = 361,
+  port_range_end = 362,
   user_name = 371,
 };
 
@@ -184,6 +186,25 @@ void list_fields(auto& to, const nat_event& event) {
   to.text(element::nat_pool_name, event.instance);
 }
 
+void list_fields(auto& to, const port_block_event& event) {
+  using enum element;
+  const auto& [what, subscriber, block, protocol] = event.what;
+  to.number(observation_time_milliseconds, milliseconds_of(event.when));
+  to.number(nat_event, std::to_underlying(what));
+  to.address(source_ipv4_address, source_ipv6_address, subscriber);
+  to.address(post_nat_source_ipv4_address, post_nat_source_ipv6_address, block.address);
+  to.number(port_range_start, block.first);
+  to.number(port_range_end, block.last);
+  to.number(protocol_identifier, protocol);
+  to.number(ingress_vrf_id, event.tenant);
+  to.text(user_name, event.subscriber);
+  to.text(nat_pool_name, event.instance);
+}
+
+std::uint16_t template_id_of(const port_block_event&) {
+  return port_block_template;
+}
+
 std::uint16_t template_id_of(const flow_record& record) {
   return first_flow_template + (record.of.tuple.source.is_v4() ? 0 : 1);
 }
@@ -218,6 +239,7 @@ bytes all_templates(bool is_biflow) {
     for (const auto& translated : tuples)
       add(nat_event{{.tuple = tuple}, translated});
   }
+  add(port_block_event{});
   return out;
 }
 
@@ -272,6 +294,10 @@ void writer::add(const flow_record& record) {
 }
 
 void writer::add(const nat_event& event) {
+  add(template_id_of(event), event);
+}
+
+void writer::add(const port_block_event& event) {
   add(template_id_of(event), event);
 }
 

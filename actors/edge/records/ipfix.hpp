@@ -4,6 +4,7 @@
 // Sources: RFC 7011 (messages), RFC 5103 (both directions in one record), RFC 8158 (NAT events).
 // Threading: one thread.
 
+#include "actors/edge/shared/nat_table.hpp"
 #include "base/bytes.hpp"
 #include "dataplane/southbound/southbound.hpp"
 
@@ -43,6 +44,14 @@ struct nat_event {
   bool is_end = false;
 };
 
+/// RFC 8158 sections 4.6.6 and 4.6.10.
+struct port_block_event {
+  std::uint32_t tenant = 0;
+  time_point when{};
+  block_event what{};
+  std::string_view subscriber{}, instance{};
+};
+
 /// A chain of 16 instances with the longest names fits.
 inline constexpr std::size_t max_text_bytes = 560;
 /// So that no link fragments one. Only a single record with very long texts makes a longer message.
@@ -64,6 +73,7 @@ public:
 
   void add(const flow_record& record);
   void add(const nat_event& event);
+  void add(const port_block_event& event);
   /// The templates go ahead of the next record once more: over UDP, nobody knows whether the collector has them.
   void repeat_templates() noexcept { has_sent_templates_ = false; }
   /// The messages that are full; with `all`, the last one too.

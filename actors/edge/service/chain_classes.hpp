@@ -29,6 +29,7 @@ struct class_traits {
   bool is_stateful = true;
   /// It may keep tenants apart by their paths' tags, so a connection has to stay on its path.
   bool has_zones = false;
+  std::optional<model::nat_pool> nat{};
 
   bool operator==(const class_traits&) const = default;
 };
@@ -36,13 +37,17 @@ struct class_traits {
 /// Of the classes in a service's chain, those that are among `all`.
 [[nodiscard]] inline std::vector<class_traits> traits_of_chain(const model::service& service,
                                                                const std::map<std::string, model::vnf_class>& all) {
+  const bool takes_inbound =
+      service.inbound == model::inbound::chain || std::ranges::any_of(service.chain, [&](const std::string& name) {
+        return all.contains(name) && all.at(name).nat.has_value();
+      });
   std::vector<class_traits> out;
   for (const auto& name : service.chain)
     if (const auto known = all.find(name); known != all.end())
-      out.push_back(
-          {name, known->second.when_down, known->second.rewrites,
-           known->second.is_per_subscriber() || (known->second.stateful && service.inbound == model::inbound::chain),
-           known->second.stateful, known->second.rewrites && known->second.tenants.size() != 1});
+      out.push_back({name, known->second.when_down, known->second.rewrites,
+                     known->second.is_per_subscriber() || (known->second.stateful && takes_inbound),
+                     known->second.stateful, known->second.rewrites && known->second.tenants.size() != 1,
+                     known->second.nat});
   return out;
 }
 

@@ -300,10 +300,16 @@ void edge_controller::reconcile() {
   const auto& classes = state_.catalogue().classes;
   auto wanted = wanted_services();
   // Of all tenants: flow records at a function's edge name their subscribers.
+  auto nats = nats_among(classes);
+  std::erase_if(nats, [this](const nat_class& each) { return !settings_.tenants.contains(each.tenant); });
   std::vector<service_binding> with_sets;
   for (const auto& [name, service] : wanted)
     if (!service.sets.empty() || !service.branches.empty())
       with_sets.push_back({.service = service});
+  for (auto& each : with_sets) // a border finds the service of any subscriber whose public port is called
+    if (settings_.is_border && !each.service.blocks() &&
+        std::ranges::contains(nats, each.service.tenant, &nat_class::tenant))
+      each.service.inbound = model::inbound::chain;
   settings_.sets->use(uses_of_sets(with_sets));
   std::erase_if(wanted, [this](const auto& each) { return !settings_.tenants.contains(each.second.tenant); });
 
@@ -346,6 +352,7 @@ void edge_controller::reconcile() {
     if (vnf_class.rewrites)
       rewriting.insert(name);
   changed |= std::exchange(rewriting_, rewriting) != rewriting;
+  changed |= std::exchange(nats_, nats) != nats;
   if (changed)
     bind();
 }
@@ -400,7 +407,7 @@ void edge_controller::stop_module(const std::string& name) {
 void edge_controller::bind() {
   if (!is_reconciled_) // "no services" would let everything pass
     return;
-  bind_services message{{}, rewriting_, are_modules_on_demand_};
+  bind_services message{{}, rewriting_, are_modules_on_demand_, nats_};
   for (const auto& [name, binding] : bound_)
     message.services.push_back(binding);
   if (const auto agent = directory_->find(edge_names::switch_agent(settings_.node)))

@@ -75,6 +75,8 @@ struct edge_controller_settings {
   std::set<model::tenant_id> tenants{0};
   /// So many services have a module whether or not they have flows, while the edge holds all paths.
   std::size_t most_modules_ahead = 256;
+  /// One of its attachments leads to other networks.
+  bool is_border = false;
 
   // The node's, which outlive the actor, and which its modules get. None is null.
   std::shared_ptr<trace_book> traces = std::make_shared<trace_book>();
@@ -150,6 +152,7 @@ private:
   bool is_looking_for_acceptance_ = false, has_raised_alarm_ = false;
   /// Classes that rewrite, as the agent is told.
   std::set<std::string> rewriting_;
+  std::vector<nat_class> nats_;
   /// By service, of those that have any: its paths and their tenants.
   std::map<std::string, std::map<model::path_id, model::tenant_id>> paths_;
   std::map<model::path_id, std::string> service_of_;

@@ -29,8 +29,10 @@ void path_registry::start() {
     const auto id = model::keys::parse_path(event.entry.key);
     if (!id)
       return;
-    if (const auto* path = event.now<model::service_path>(); path != nullptr && is_mine(*path))
-      return learn_path(*id, path->instances);
+    const auto* path = event.now<model::service_path>();
+    nats_.note_row(*id, path);
+    if (path != nullptr && is_mine(*path))
+      return learn_path(*id, nat_placement::chain_of(*path));
     stock_.remove(*id);
     if (const auto chain = paths_.erase(*id); chain && event.what == watch_event::kind::erase)
       put_back(*chain, *id);
@@ -57,6 +59,7 @@ void path_registry::watch_instances() {
 void path_registry::follow_rewriting(const class_traits& vnf_class) {
   const auto& classes = context_.settings.service.chain;
   const auto place = static_cast<std::size_t>(std::ranges::find(classes, vnf_class.name) - classes.begin());
+  nats_.follow(vnf_class);
   std::erase(rewriting_, place);
   if (!vnf_class.rewrites || place == classes.size())
     return;
@@ -65,7 +68,7 @@ void path_registry::follow_rewriting(const class_traits& vnf_class) {
     context_.state.subscribe(topic::held(store::table::paths), [this](const state_event& event) {
       const auto id = model::keys::parse_path(event.entry.key);
       if (const auto* path = event.now<model::service_path>(); path != nullptr && id)
-        crossings_.put(*id, path->instances);
+        crossings_.put(*id, nat_placement::chain_of(*path));
       else if (event.what == store::watch_event::kind::erase && id)
         crossings_.erase(*id);
     });
@@ -103,11 +106,11 @@ void path_registry::make_path(const std::vector<std::string>& chain, model::path
         }
         if (result->ok()) {
           ++paths_made_;
-          return path_is_known(chain, id);
+          return path_is_known(chain, id, *result);
         }
         // Another edge made it first, with the same chain, or the id belongs to another chain.
         if (is_chain(*result, chain))
-          return path_is_known(chain, id);
+          return path_is_known(chain, id, *result);
         if (attempts_left <= 1)
           return path_failed(chain);
         make_path(chain, next_path_id(id), attempts_left - 1);
@@ -116,7 +119,7 @@ void path_registry::make_path(const std::vector<std::string>& chain, model::path
 
 bool path_registry::is_chain(const store::op_result& found, const std::vector<std::string>& chain) const {
   const auto there = found.found ? model::decode<model::service_path>(found.found->value) : std::nullopt;
-  return there && is_mine(*there) && there->instances == chain;
+  return there && is_mine(*there) && nat_placement::chain_of(*there) == chain;
 }
 
 /// The path was taken for unused while a flow was on its way to it. Other edges resolve it in the store, so the store
@@ -130,7 +133,7 @@ void path_registry::put_back(const std::vector<std::string>& chain, model::path_
           return tell_.retry_later();
         }
         if (result->ok() || is_chain(*result, chain))
-          return path_is_known(chain, id);
+          return path_is_known(chain, id, *result);
         context_.note_error(
             "path " + model::keys::path(id) +
             " was erased while in use, and another chain has taken its ID; its flows may cross the wrong instances");
@@ -149,7 +152,12 @@ void path_registry::split(const std::vector<std::string>& chain) {
     make_path(chain, first_path_id(context_.settings.service.name, chain), max_path_attempts);
 }
 
-void path_registry::path_is_known(const std::vector<std::string>& chain, model::path_id id) {
+void path_registry::path_is_known(const std::vector<std::string>& chain, model::path_id id,
+                                  const store::op_result& written) {
+  if (const auto row = written.found && nat_placement::crosses_nat(chain) && !paths_.contains(id)
+                           ? model::decode<model::service_path>(written.found->value)
+                           : std::nullopt)
+    nats_.note_row(id, &*row);
   learn_path(id, chain);
   if (counts_crossings_) // before the watch tells
     crossings_.put(id, chain);
@@ -280,6 +288,8 @@ std::size_t path_registry::crowding_of(const std::vector<std::string>& chain) co
       paths += awaited[place] == chain[place] ? 1 : 0;
     for (const auto& grown : growing_)
       paths += grown[place] == chain[place] ? 1 : 0;
+    if (const auto groups = nats_.groups_beside(chain[place]); groups > 0) // its paths move together, so none is split
+      paths = std::max(paths * groups, path_crossings::few);
     most = std::max(most, paths);
   }
   return most;

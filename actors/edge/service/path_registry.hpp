@@ -13,6 +13,7 @@
 #include "actors/edge/service/candidate_feed.hpp"
 #include "actors/edge/service/chain_chooser.hpp"
 #include "actors/edge/service/chain_paths.hpp"
+#include "actors/edge/service/nat_placement.hpp"
 #include "actors/edge/service/path_stock.hpp"
 #include "actors/edge/service/proposed_flow.hpp"
 #include "actors/edge/service/service_context.hpp"
@@ -81,8 +82,10 @@ public:
   [[nodiscard]] std::optional<model::service_path> path_of(model::path_id id) const;
   /// The tenant too: what a function that rewrites gives back is taken for that of its path.
   [[nodiscard]] model::service_path own_path(model::path_id id, const std::vector<std::string>& chain) const {
-    return {id, context_.settings.service.name, chain, context_.settings.service.tenant};
+    return nats_.row_of({id, context_.settings.service.name, chain, context_.settings.service.tenant});
   }
+  /// A chain goes through its place() before anything else here sees it.
+  [[nodiscard]] nat_placement& nats() noexcept { return nats_; }
   /// For chain_chooser::count_paths(). It is 0 while the path pool bounds the paths, so that the policy does not.
   [[nodiscard]] std::size_t count_for_policy() const noexcept { return stock_.is_needed() ? 0 : paths_.size(); }
   [[nodiscard]] bool is_live() const noexcept { return paths_live_; }
@@ -100,7 +103,8 @@ private:
   /// What a write met at a path's place is that path, with this chain.
   [[nodiscard]] bool is_chain(const store::op_result& found, const std::vector<std::string>& chain) const;
   void split(const std::vector<std::string>& chain);
-  void path_is_known(const std::vector<std::string>& chain, model::path_id id);
+  /// @param written the answer to the write of its row.
+  void path_is_known(const std::vector<std::string>& chain, model::path_id id, const store::op_result& written);
   void path_failed(const std::vector<std::string>& chain);
   [[nodiscard]] chain_list published_chains() const;
   [[nodiscard]] const std::vector<std::string>* nearest_chain(const chain_list& among,
@@ -122,6 +126,7 @@ private:
   const listener tell_;
   /// Of this service, as published.
   chain_paths paths_;
+  nat_placement nats_{context_};
   path_stock stock_{context_.settings.service, paths_, context_.settings.seed};
   /// Those whose instances have not all been told yet; nothing until the stock needs them.
   std::optional<std::set<std::string>> unread_classes_;

@@ -26,6 +26,9 @@ struct proposed_flow {
   bool is_answered = false;
   /// Of a flow that runs already, under another service. It needs only a path.
   std::shared_ptr<const flows_to_take::item> running{};
+  /// Of a packet to a NAT's public address, as in packet_in_batch. It needs only a path too: the subscriber's edge
+  /// publishes the flow that comes out of the chain.
+  std::shared_ptr<const five_tuple> translated{};
 };
 
 [[nodiscard]] inline connection_key connection_of(const dataplane::packet_in& packet) noexcept {

@@ -21,6 +21,10 @@ namespace {
 /// turn.
 constexpr std::size_t flows_together = 16;
 
+std::shared_ptr<const five_tuple> translated_at(const std::vector<five_tuple>& all, std::size_t place) {
+  return all.empty() ? nullptr : std::make_shared<const five_tuple>(all[place]);
+}
+
 /// Of the step `asked_mano` of a trace.
 std::vector<trace_field> fields_of_asking(const central_link::outcome& told) {
   std::vector<trace_field> out;
@@ -119,6 +123,7 @@ void service_module::decide(const packet_in_batch& batch) {
   made.proposals.reserve(batch.items.size());
   std::vector<dataplane::packet_in> for_mano;
   std::vector<model::chain_question::flow> questions;
+  std::vector<five_tuple> translated;
   const auto now = clock().now().time_since_epoch();
   const std::string nowhere;
   chooser_.count_paths(paths_.count_for_policy());
@@ -129,7 +134,8 @@ void service_module::decide(const packet_in_batch& batch) {
     look_ahead(i);
     const auto& packet = batch.items[i];
     ++tally_.packet_ins;
-    if (const auto* known = flows_.remembered().find(connection_of(packet), hashes_[i])) {
+    if (const auto* known =
+            batch.translated.empty() ? flows_.remembered().find(connection_of(packet), hashes_[i]) : nullptr) {
       ++tally_.cached;
       if (packet.trace != 0)
         tracer_.note(packet, "remembered", {{"path", model::keys::path(known->path)}, {"version", known->version}});
@@ -148,9 +154,11 @@ void service_module::decide(const packet_in_batch& batch) {
     const auto& egress = batch.egresses.empty() ? nowhere : batch.egresses[i];
     if (is_central()) {
       for_mano.push_back(packet);
+      if (!batch.translated.empty())
+        translated.push_back(batch.translated[i]);
       questions.push_back({packet.tuple, egress, packet.trace != 0});
       if (questions.size() == model::chain_question::max_flows)
-        ask_mano(std::exchange(for_mano, {}), std::exchange(questions, {}));
+        ask_mano(std::exchange(for_mano, {}), std::exchange(questions, {}), std::exchange(translated, {}));
       continue;
     }
     chain_chooser::explanation why;
@@ -159,12 +167,16 @@ void service_module::decide(const packet_in_batch& batch) {
     if (chain && chooser_.has_class_per_subscriber())
       keep_subscriber(packet, *chain, packet.trace != 0 ? &why : nullptr);
     if (chain)
-      propose({packet, hashes_[i], std::move(*chain)}, why, made);
+      propose({.packet = packet,
+               .hash = hashes_[i],
+               .chain = std::move(*chain),
+               .translated = translated_at(batch.translated, i)},
+              why, made);
     else
       refuse_for_class(packet, chain.error().vnf_class, made);
   }
   if (!questions.empty())
-    ask_mano(std::move(for_mano), std::move(questions));
+    ask_mano(std::move(for_mano), std::move(questions), std::move(translated));
   carry_out(std::move(made));
 }
 
@@ -194,7 +206,9 @@ void service_module::take_running(const flows_to_take& batch) {
     }
     proposed_flow flow{
         .packet = as_packet, .chain = std::move(*chain), .running = std::make_shared<const flows_to_take::item>(each)};
-    if (const auto path = paths_.take_path(flow.chain))
+    if (!paths_.nats().place(flow.chain, as_packet.tuple.source))
+      outcome.refused.push_back(each);
+    else if (const auto path = paths_.take_path(flow.chain))
       with_path.emplace_back(std::move(flow)).path = path->id;
     else
       paths_.await_path(std::move(flow));
@@ -225,14 +239,30 @@ void service_module::move_running(std::vector<proposed_flow>& flows) {
   switch_.tell(std::move(outcome));
 }
 
-void service_module::ask_mano(std::vector<dataplane::packet_in> packets,
-                              std::vector<model::chain_question::flow> flows) {
-  central_.ask(
-      std::move(flows), paths_.count_for_policy(), false,
-      [this, packets = std::move(packets)](const central_link::outcome& told) { take_central(packets, told); });
+void service_module::lead_in(std::vector<proposed_flow>& flows, program_flows& answers) {
+  std::erase_if(flows, [&](const proposed_flow& flow) {
+    if (!flow.translated)
+      return false;
+    if (paths_.is_news(flow.path))
+      answers.paths.push_back(paths_.own_path(flow.path, flow.chain));
+    answers.installs
+        .emplace_back(switch_.installation({flow.packet.tenant, *flow.translated}, flow.path, false, flow.packet.hold))
+        .idle_timeout = inbound_idle_timeout;
+    paths_.leave(flow.path);
+    chooser_.forget(flow.chain);
+    return true;
+  });
 }
 
-void service_module::take_central(const std::vector<dataplane::packet_in>& packets, const central_link::outcome& told) {
+void service_module::ask_mano(std::vector<dataplane::packet_in> packets, std::vector<model::chain_question::flow> flows,
+                              std::vector<five_tuple> translated) {
+  central_.ask(std::move(flows), paths_.count_for_policy(), false,
+               [this, packets = std::move(packets), translated = std::move(translated)](
+                   const central_link::outcome& told) { take_central(packets, translated, told); });
+}
+
+void service_module::take_central(const std::vector<dataplane::packet_in>& packets,
+                                  const std::vector<five_tuple>& translated, const central_link::outcome& told) {
   decisions made;
   if (!told.choices)
     note_error("new flows are dropped, as no MANO decides them: " + told.choices.error());
@@ -251,7 +281,11 @@ void service_module::take_central(const std::vector<dataplane::packet_in>& packe
     if (choice.instances.empty())
       refuse_for_class(packet, choice.missing, made);
     else
-      propose({packet, flow_memory::hash_of(connection_of(packet)), choice.instances}, why, made);
+      propose({.packet = packet,
+               .hash = flow_memory::hash_of(connection_of(packet)),
+               .chain = choice.instances,
+               .translated = translated_at(translated, i)},
+              why, made);
   }
   carry_out(std::move(made));
 }
@@ -273,11 +307,18 @@ void service_module::refuse_for_class(const dataplane::packet_in& packet, const 
 }
 
 void service_module::propose(proposed_flow flow, chain_chooser::explanation& why, decisions& out) {
+  const bool is_placed =
+      paths_.nats().place(flow.chain, flow.packet.tuple.source, flow.packet.trace != 0 ? &why.reason : nullptr);
+  if (!is_placed || (flow.translated && !nat_placement::crosses_nat(flow.chain))) {
+    chooser_.forget(flow.chain);
+    return out.answers.refusals.push_back(
+        refusal(flow.packet, is_placed ? drop_reason::reply_unknown_flow : drop_reason::outside_nat));
+  }
   paths_.fit(flow.chain, flow.packet, why, true);
   if (flow.packet.trace != 0)
-    tracer_.note_choice(flow.packet, flow.chain, why);
+    tracer_.note_choice(flow.packet, paths_.own_path(0, flow.chain).instances, why);
   // One that has no path to take waits for the store: else nothing might ever ask it again.
-  if (flows_.is_cut_off() && decide_provisionally(flow, out.answers))
+  if (flows_.is_cut_off() && !flow.translated && decide_provisionally(flow, out.answers))
     return;
   const auto path = paths_.take_path(flow.chain); // until the answer says whether it does
   if (!path)
@@ -288,6 +329,7 @@ void service_module::propose(proposed_flow flow, chain_chooser::explanation& why
 }
 
 void service_module::carry_out(decisions made) {
+  lead_in(made.proposals, made.answers);
   publisher_.publish(std::move(made.proposals));
   paths_.publish_awaited_paths();
   switch_.answer(std::move(made.answers));
@@ -308,6 +350,9 @@ void service_module::path_published(std::vector<proposed_flow> flows) {
   for (const auto& flow : flows)
     if (flow.packet.trace != 0)
       tracer_.note(flow.packet, "path_published", {{"path", model::keys::path(flow.path)}});
+  program_flows answers;
+  lead_in(flows, answers);
+  switch_.answer(std::move(answers));
   publisher_.publish(std::move(flows));
 }
 
@@ -403,7 +448,7 @@ void service_module::go_on_without_store(const proposed_flow& flow, program_flow
     answers.installs.push_back(switch_.installation(known->of, known->path, true, flow.packet.hold));
     return;
   }
-  if (decides_alone() && decide_provisionally(flow, answers))
+  if (decides_alone() && !flow.translated && decide_provisionally(flow, answers))
     return;
   ++tally_.store_failures;
   chooser_.forget(flow.chain);
@@ -495,12 +540,16 @@ void service_module::foretell_path(const dataplane::packet_in& packet, expected<
     promise.deliver(std::move(decision));
     return;
   }
+  if (!paths_.nats().place(*chain, packet.tuple.source, &why.reason)) {
+    decision.refusal = drop_reason::outside_nat;
+    promise.deliver(std::move(decision));
+    return;
+  }
   paths_.fit(*chain, packet, why, false);
-  decision.entries.push_back(tracer_.simulated_choice(packet, *chain, why));
+  decision.entries.push_back(tracer_.simulated_choice(packet, paths_.own_path(0, *chain).instances, why));
   const auto known_path = paths_.published().choose(*chain);
   const bool is_made = known_path.has_value();
-  decision.path = {is_made ? known_path->id : first_path_id(settings_.service.name, *chain), settings_.service.name,
-                   *chain};
+  decision.path = paths_.own_path(is_made ? known_path->id : first_path_id(settings_.service.name, *chain), *chain);
   decision.entries.push_back(
       tracer_.simulated(packet, "path", {{"path", model::keys::path(decision.path->id)}, {"to_be_made", !is_made}}));
   foretell_store(packet, std::move(decision), std::move(promise));
@@ -517,7 +566,8 @@ void service_module::foretell_store(const dataplane::packet_in& packet, foretold
                  decision.entries.push_back(
                      tracer_.simulated(packet, "store", {{"error", std::string{store::name(got.error())}}}));
                  const auto* path = decision.path && !decision.path->instances.empty() ? &*decision.path : nullptr;
-                 if (decides_alone() && path != nullptr && paths_.published().contains(path->instances)) {
+                 if (decides_alone() && path != nullptr &&
+                     paths_.published().contains(nat_placement::chain_of(*path))) {
                    decision.entries.push_back(
                        tracer_.simulated(packet, "provisional", {{"path", model::keys::path(path->id)}}));
                    promise.deliver(std::move(decision));

@@ -72,8 +72,13 @@ private:
   void take_running(const flows_to_take& batch);
   /// Takes the running flows out of `flows`, and moves them to the paths that they are counted on.
   void move_running(std::vector<proposed_flow>& flows);
-  void ask_mano(std::vector<dataplane::packet_in> packets, std::vector<model::chain_question::flow> flows);
-  void take_central(const std::vector<dataplane::packet_in>& packets, const central_link::outcome& told);
+  /// The same for those that have come to a NAT's public address, which are installed.
+  void lead_in(std::vector<proposed_flow>& flows, program_flows& answers);
+  void ask_mano(std::vector<dataplane::packet_in> packets, std::vector<model::chain_question::flow> flows,
+                std::vector<five_tuple> translated);
+  /// @param translated as in packet_in_batch.
+  void take_central(const std::vector<dataplane::packet_in>& packets, const std::vector<five_tuple>& translated,
+                    const central_link::outcome& told);
   void note_script_error(const std::string& error);
   void refuse_for_class(const dataplane::packet_in& packet, const std::string& vnf_class, decisions& out);
   void propose(proposed_flow flow, chain_chooser::explanation& why, decisions& out);

@@ -74,7 +74,7 @@ void session_holder::look_at_start(const holder_view& view) {
   if (!start_) {
     if (!view.is_current || view.vnf_class == nullptr)
       return;
-    if (view.vnf_class->rewrites)
+    if (view.vnf_class->rewrites && owner_.table->nat() == nullptr)
       reserver_.emplace(context_, owner_);
     start_.emplace(context_, owner_, writer_, owner_.instance.name, tagging_for(view));
   }
@@ -85,7 +85,7 @@ void session_holder::look_at_start(const holder_view& view) {
     start_->want(view.paths | std::views::filter(is_crossed) | std::views::keys | std::ranges::to<std::set>());
   }
   start_->look();
-  if (is_restored_ || !start_->is_complete() || (reserver_ && !reserver_->is_ready()))
+  if (is_restored_ || view.awaits_pool || !start_->is_complete() || (reserver_ && !reserver_->is_ready()))
     return;
   is_restored_ = true;
   if (const auto counts = start_->take_counts(); counts.restored + counts.lost > 0)
@@ -103,6 +103,14 @@ void session_holder::look_at_start(const holder_view& view) {
 void session_holder::store_all(bool is_leaving, std::function<void()> then) {
   after_reports_.push_back(std::move(then));
   owner_.table->report_all(is_leaving);
+}
+
+void session_holder::store_young_sessions(std::function<void()> then) {
+  stores_young_until_ = time_point::max();
+  store_all(true, [this, then = std::move(then)] {
+    stores_young_until_ = context_.now() + stray_time;
+    then();
+  });
 }
 
 /// Before its arms are open the instance has no tags, and takes those that it had.
@@ -145,7 +153,10 @@ void session_holder::look_at_leaving(const holder_view& view) {
   if (view.row == nullptr || view.row->takes_flows() || view.row->phase == model::instance_phase::starting) {
     leaving_since_.reset();
     ++departures_;
-    if (std::exchange(departure_, departure::none) != departure::none)
+    const bool has_stored_young = stores_young_until_ && context_.now() >= *stores_young_until_;
+    if (has_stored_young)
+      stores_young_until_.reset();
+    if (std::exchange(departure_, departure::none) != departure::none || has_stored_young)
       store_all(false, [] {});
     return;
   }

@@ -25,6 +25,8 @@ struct holder_view {
   versioned_paths paths{};
   /// All of these are there, and changes arrive.
   bool is_current = false;
+  /// It is a carrier-grade NAT that can't translate yet.
+  bool awaits_pool = false;
 };
 
 class session_holder {
@@ -39,12 +41,16 @@ public:
 
   /// Does what is due. It asks the context for the next call that time alone makes necessary.
   void look(const holder_view& view);
+  /// Some of its paths are about to leave: for a while all entries are stored, however young. Calls `then` when the
+  /// store has those that there are now.
+  void store_young_sessions(std::function<void()> then);
 
   [[nodiscard]] const session_owner& owner() const noexcept { return owner_; }
   [[nodiscard]] session_writer& writer() noexcept { return writer_; }
   [[nodiscard]] const session_writer& writer() const noexcept { return writer_; }
   [[nodiscard]] bool is_restored() const noexcept { return is_restored_; }
   [[nodiscard]] std::size_t reservations() const noexcept { return reserver_ ? reserver_->size() : 0; }
+  [[nodiscard]] bool is_closed() const noexcept { return closed_at_.has_value(); }
   /// It is closed, and has no rows left.
   [[nodiscard]] bool is_over() const noexcept;
 
@@ -75,7 +81,7 @@ private:
   std::deque<std::function<void()>> after_reports_;
   /// Paths that have sessions here and do not cross it, each since when.
   std::map<model::path_id, time_point> strays_;
-  std::optional<time_point> leaving_since_, closed_at_;
+  std::optional<time_point> leaving_since_, closed_at_, stores_young_until_;
   /// How far a leaving instance is.
   enum class departure : std::uint8_t { none, storing, stored } departure_ = departure::none;
   std::uint64_t departures_ = 0;

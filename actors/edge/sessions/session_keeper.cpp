@@ -1,6 +1,7 @@
 #include "actors/edge/sessions/session_keeper.hpp"
 
 #include "actors/edge/shared/messages.hpp"
+#include "actors/edge/shared/record_messages.hpp"
 #include "runtime/actor/atoms.hpp"
 
 #include <caf/send.hpp>
@@ -55,6 +56,7 @@ caf::behavior session_keeper::make_behavior() {
   return caf::message_handler{
       [this](const keep_sessions& order) { keep(order.instance); },
       [](const session_errand& errand) { errand.run(); },
+      [this](const edges_unreachable& news) { unreachable_ = news.edges; },
       [this](const lease_regained&) { keep_lease(false); },
       [this](runtime::wake_atom) {
         looks_soon_ = false;
@@ -89,6 +91,8 @@ void session_keeper::keep(const model::vnf_instance& instance) {
       tell(edge_names::vnf_host(settings_.node), sessions_restored{name});
     return;
   }
+  if (const auto former = std::exchange(its.nat, {}))
+    former->resign();
   its.holder =
       std::make_unique<session_holder>(context_, session_owner{instance, std::move(table)}, listener_for(name));
   if (its.paths == 0) {
@@ -140,6 +144,7 @@ void session_keeper::look() {
                      .is_current = its.has_paths && its.has_row && state_.mode().is_current};
     for (const auto& [id, known] : paths_[name])
       view.paths.emplace_hint(view.paths.end(), id, &known);
+    look_at_nat(its, view);
     its.holder->look(view);
   }
   std::erase_if(instances_, [this](const auto& each) {
@@ -150,6 +155,27 @@ void session_keeper::look() {
     paths_.erase(each.first);
     return true;
   });
+}
+
+void session_keeper::look_at_nat(held_instance& its, holder_view& view) {
+  const auto& owner = its.holder->owner();
+  if (owner.table->nat() == nullptr)
+    return;
+  if (its.holder->is_closed()) {
+    if (const auto former = std::exchange(its.nat, {}))
+      former->resign();
+    return;
+  }
+  if (const auto nat = !its.nat && view.vnf_class != nullptr ? as_nat(*view.vnf_class) : std::nullopt) {
+    const auto record = [this, name = owner.instance.name, tenant = nat->tenant](std::vector<block_event> events) {
+      tell(edge_names::flow_exporter(settings_.node), blocks_recorded{name, tenant, std::move(events)});
+    };
+    its.nat = std::make_unique<nat_holder>(context_, state_, *its.holder, *nat, record);
+  }
+  if (its.nat) {
+    its.nat->look(view, unreachable_);
+    view.awaits_pool = !its.nat->has_pool();
+  }
 }
 
 /// Behind what is in the mailbox already: a snapshot's many events make one look.
@@ -177,8 +203,11 @@ void session_keeper::keep_lease(bool is_lost) {
     lease_ = granted ? lease::held : lease::none;
     if (!granted)
       return;
-    for (auto& its : instances_ | std::views::values)
+    for (auto& its : instances_ | std::views::values) {
       its.holder->writer().rows().put_all_again();
+      if (its.nat)
+        its.nat->put_all_again();
+    }
     look_soon();
   });
 }

@@ -1,10 +1,11 @@
 #pragma once
 // Makes the conntrack entries of this edge's instances global state, so that their connections outlive them
 // (docs/sessions.md). The actor has the lease, and the edge's view of paths and instances. All else is one
-// session_holder for each instance.
+// session_holder for each instance, and a nat_holder for each of a carrier-grade NAT.
 //
 // State: after a restart the VNF host names the instances again, and each reports its entries anew.
 
+#include "actors/edge/sessions/nat_holder.hpp"
 #include "actors/edge/sessions/session_holder.hpp"
 #include "actors/edge/shared/session_messages.hpp"
 #include "actors/edge/shared/vnf_driver.hpp"
@@ -38,6 +39,7 @@ public:
 private:
   struct held_instance {
     std::unique_ptr<session_holder> holder;
+    std::unique_ptr<nat_holder> nat;
     subscription_id paths = 0, row = 0;
     bool has_paths = false, has_row = false;
     std::optional<model::vnf_instance> instance{};
@@ -48,6 +50,7 @@ private:
   [[nodiscard]] session_holder::listener listener_for(const std::string& instance);
   void follow_path(const std::string& instance, const state_event& event);
   void look();
+  void look_at_nat(held_instance& its, holder_view& view);
   void look_soon();
   void look_later();
   void keep_lease(bool is_lost);
@@ -64,6 +67,7 @@ private:
   /// By instance, the paths that name it.
   std::map<std::string, std::map<model::path_id, versioned_path>> paths_;
   std::map<std::string, held_instance> instances_;
+  std::set<std::string> unreachable_;
   enum class lease : std::uint8_t { none, asked, held } lease_ = lease::none;
   bool looks_soon_ = false, looks_later_ = false, renews_ = false;
 };

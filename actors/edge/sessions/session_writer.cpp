@@ -183,6 +183,8 @@ const found_flow* session_writer::choose(const model::connection& entry, const s
 }
 
 std::string session_writer::lent_key(const model::session& row) const {
+  if (owner_.table->nat() != nullptr) // its ports have one allocator
+    return {};
   const auto& instance = owner_.instance;
   // A successor's class may have one address for all its instances.
   const auto& lender = row.origin == instance.name && instance.is_successor ? instance.heir : row.origin;

@@ -3,6 +3,7 @@
 // node. Actors find each other by name in the node's directory at each send, so a restarted one is found again.
 
 #include "actors/edge/shared/edge_view.hpp"
+#include "actors/edge/shared/nat_class.hpp"
 #include "actors/edge/shared/trace_book.hpp"
 #include "actors/model/model.hpp"
 #include "dataplane/southbound/probe_frame.hpp"
@@ -69,6 +70,9 @@ struct packet_in_batch {
   std::vector<dataplane::packet_in> items;
   /// Of each, the edge of its destination or an empty name. None for a policy that does not weigh links.
   std::vector<std::string> egresses{};
+  /// None, unless all have come to a NAT's public addresses. Then the public side of each, in the subscriber's
+  /// direction.
+  std::vector<five_tuple> translated{};
 };
 
 /// Switch agent → service module: flows it owned have ended.
@@ -129,6 +133,7 @@ struct bind_services {
   std::set<std::string> rewriting{};
   /// Modules run only while they have flows.
   bool are_modules_on_demand = false;
+  std::vector<nat_class> nats{};
 };
 
 /// Switch agent → edge controller: something waits for the module of this service; or the module has been idle, and is

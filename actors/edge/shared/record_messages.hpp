@@ -1,6 +1,7 @@
 #pragma once
 // What an edge's actors say to each other about flow records, the counts of flows, and captures. Local to the process.
 
+#include "actors/edge/shared/nat_table.hpp"
 #include "actors/model/model.hpp"
 #include "dataplane/southbound/southbound.hpp"
 
@@ -38,6 +39,13 @@ struct translations_recorded {
   std::vector<item> items;
 };
 
+/// Session keeper → flow exporter.
+struct blocks_recorded {
+  std::string instance;
+  model::tenant_id tenant = 0;
+  std::vector<block_event> items;
+};
+
 /// API → switch agent, which gives it an id. Answered with usage_of_flows, or an error when too many ask at once.
 struct which_usage {
   dataplane::list_usage which;
@@ -52,6 +60,7 @@ struct usage_of_flows {
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::flows_recorded)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::translations_recorded)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::blocks_recorded)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::which_usage)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::usage_of_flows)
 /// API → switch agent.

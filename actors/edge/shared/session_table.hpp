@@ -34,6 +34,8 @@ struct session_edits {
   bool releases_former = false;
 };
 
+class nat_table;
+
 class session_table {
 public:
   virtual ~session_table() = default;
@@ -46,6 +48,8 @@ public:
   virtual void report_all(bool is_leaving) = 0;
   /// @param done gets, for each of `restored`, whether the function has it now. It is not called after has_closed.
   virtual void edit(session_edits edits, std::function<void(std::vector<bool>)> done) = 0;
+  /// Null unless the function is a carrier-grade NAT. It lives as long as this.
+  [[nodiscard]] virtual nat_table* nat() { return nullptr; }
 };
 
 } // namespace glocal::actors

@@ -1,5 +1,7 @@
 #include "actors/edge/steering/link_prober.hpp"
 
+#include "actors/edge/shared/session_messages.hpp"
+
 #include "actors/edge/service/chain_chooser.hpp"
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
@@ -420,7 +422,7 @@ void link_prober::tell_silent() {
   const auto modules = edge_names::service_module(settings_.node, "");
   for (const auto& [name, actor] : directory_->entries())
     if (name.starts_with(modules) || name == edge_names::path_keeper(settings_.node) ||
-        name == edge_names::controller(settings_.node))
+        name == edge_names::controller(settings_.node) || name == edge_names::session_keeper(settings_.node))
       send(actor, edges_unreachable{silent_});
 }
 

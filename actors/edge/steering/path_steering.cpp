@@ -1,5 +1,6 @@
 #include "actors/edge/steering/path_steering.hpp"
 
+#include "actors/edge/service/chain_classes.hpp"
 #include "base/hash.hpp"
 
 #include <algorithm>
@@ -267,9 +268,12 @@ bool path_steering::is_stateful(const std::string& vnf_class) const {
 }
 
 bool path_steering::is_per_subscriber(const std::string& vnf_class, const model::service* in) const {
+  if (in != nullptr)
+    for (const auto& each : traits_of_chain(*in, classes_))
+      if (each.name == vnf_class)
+        return each.is_per_subscriber;
   const auto known = classes_.find(vnf_class);
-  return known != classes_.end() && (known->second.is_per_subscriber() ||
-                                     (known->second.stateful && in != nullptr && in->inbound == model::inbound::chain));
+  return known != classes_.end() && known->second.is_per_subscriber();
 }
 
 bool path_steering::may_be_provisional(const change& wanted) const {
@@ -561,7 +565,8 @@ bool path_steering::can_take_flows(const model::service_path& path, const model:
       return name == other;
     return one->second.vnf_class == its->second.vnf_class && one->second.takes_flows();
   };
-  return path.service == of.service && std::ranges::equal(path.instances, of.instances, stands_for);
+  return path.service == of.service && path.nat == of.nat &&
+         std::ranges::equal(path.instances, of.instances, stands_for);
 }
 
 std::optional<path_steering::change> path_steering::give_up(model::path_id id, const std::string& instance,
@@ -577,6 +582,7 @@ std::optional<path_steering::change> path_steering::give_up(model::path_id id, c
     return std::nullopt;
   std::ranges::fill(path.instances, given_up);
   path.handovers.clear();
+  path.nat.reset();
   return change{std::move(path), version};
 }
 

@@ -99,7 +99,7 @@ private:
   flow_installer installer_{context_, tables_.paths(), flows_, punts_, slow_};
   flow_upkeep upkeep_{context_, tables_, flows_, punts_, slow_};
   flow_meter meter_{context_, flows_.table()};
-  flow_review review_{context_, flows_.lifetimes(), ender_};
+  flow_review review_{context_, tables_, flows_.lifetimes(), ender_};
   burst burst_;
 };
 

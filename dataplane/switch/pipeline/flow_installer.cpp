@@ -56,6 +56,8 @@ std::size_t flow_installer::install_together(std::size_t most) noexcept {
 /// @param slot of its path; `none` when that is not known, and there is no plan.
 void flow_installer::execute(const install_flow& order, std::uint32_t slot, const flow_plan& planned) noexcept {
   const auto hold = punts_.holds().find(order.hold);
+  if (hold != none && punts_.holds().subject(hold).reason == packet_in_reason::hairpin) [[unlikely]]
+    return slow_.turn_hairpin(order);
   const bool waits_for_path = hold != none && punts_.holds().subject(hold).reason == packet_in_reason::path_miss;
   const auto asked = hold != none && !waits_for_path ? punts_.holds().subject(hold).index : none;
   const bool has_path = slot != none;

@@ -57,6 +57,8 @@ void flow_review::review(std::uint32_t index) noexcept {
   if (selected_ && has_path && selected_->may_have_moved(identity.path, identity.forward, identity.created_ns) &&
       ender_.only_takes_replies_in(index))
     return lifetimes_.end_flow(index, removal::commanded);
+  if (has_path && tables_.is_hairpin(identity.tenant, identity.forward)) // it came before the rules did
+    return lifetimes_.end_flow(index, removal::commanded);
   if (running.is_closed() || (has_path && !ender_.has_own_rules(index)))
     return;
   const auto blocks = [](const auto& rule) { return rule && rule->cookie != 0 && is_blocking(rule->action); };

@@ -13,8 +13,8 @@ namespace glocal::dataplane {
 
 class flow_review {
 public:
-  flow_review(switch_context& context, flow_lifetimes& lifetimes, flow_ender& ender)
-      : context_{context}, lifetimes_{lifetimes}, flows_{lifetimes.table()}, ender_{ender} {}
+  flow_review(switch_context& context, const forwarding_tables& tables, flow_lifetimes& lifetimes, flow_ender& ender)
+      : context_{context}, tables_{tables}, lifetimes_{lifetimes}, flows_{lifetimes.table()}, ender_{ender} {}
 
   void begin_round() noexcept;
   void execute(end_flows& order) noexcept;
@@ -29,6 +29,7 @@ private:
   void review(std::uint32_t index) noexcept;
 
   switch_context& context_;
+  const forwarding_tables& tables_;
   flow_lifetimes& lifetimes_;
   flow_table& flows_;
   flow_ender& ender_;

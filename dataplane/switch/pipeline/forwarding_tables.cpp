@@ -98,6 +98,14 @@ void forwarding_tables::set(set_classifier& order) noexcept {
   ++rules_generation_;
 }
 
+bool forwarding_tables::is_hairpin(std::uint32_t tenant, const five_tuple& tuple) const noexcept {
+  const auto* own = own_rules_of(tenant);
+  const auto is_public = [own](const ip_address& address) {
+    return std::ranges::any_of(own->nat_pools, [&](const ip_prefix& pool) { return pool.contains(address); });
+  };
+  return own != nullptr && is_public(tuple.destination) && is_public(tuple.source);
+}
+
 void forwarding_tables::set(set_mappings& order) noexcept {
   eids_.swap(order.table);
   std::swap(coverage_, order.coverage);

@@ -14,6 +14,7 @@ drop_reason left_without_entry(packet_in_reason asked) noexcept {
   case packet_in_reason::possible_reply:
   case packet_in_reason::stray_reply:
   case packet_in_reason::vnf_miss: return reason_without_row(asked);
+  case packet_in_reason::hairpin:
   case packet_in_reason::rewritten:
   case packet_in_reason::path_miss: return drop_reason::unknown_path;
   case packet_in_reason::mapping_miss:
@@ -163,6 +164,8 @@ void slow_path::join_path(arrival& in) noexcept {
   const auto step = step_at(found.program, direction_of_spi(in.where.spi()), in.where.si());
   if (!step)
     return context_.drop(in.frame, drop_reason::bad_service_index);
+  if (tables_.is_hairpin(in.where.tenant(), in.parsed.tuple)) [[unlikely]]
+    return forward_hairpin(in, found.program, *step);
   if (cache_.needs_row(in, path)) [[unlikely]]
     return punts_.ask_agent(in, packet_in_reason::rewritten, 0);
   if (const auto flow = cache_.join(in, slot, step->way); !flow)
@@ -188,6 +191,42 @@ void slow_path::join_path(arrival& in) noexcept {
     egress_.forward(in, query);
   }
   release_displaced();
+}
+
+/// Both directions turn at the border that the connection's hash chooses.
+void slow_path::forward_hairpin(arrival& in, const path_program& path, path_step step) noexcept {
+  const auto tenant = in.where.tenant();
+  const auto& tuple = in.parsed.tuple;
+  const auto connection = tuple.canonical();
+  const auto* border = chosen(tables_.eids().lookup(tenant, connection.destination), connection);
+  const forwarding_query query{in.where, &path, step, border};
+  in.is_reply = step.way == direction::reverse;
+  if (query.hop() != nullptr)
+    return egress_.forward(in, query);
+  if (in.is_reply) // no NAT has translated it
+    return context_.drop(in.frame, drop_reason::no_route);
+  if (border != nullptr && border->behind == far_end::edge && !border->is_local() &&
+      (border->attached == no_port || !query.is_from_elsewhere()))
+    return egress_.forward(in, query);
+
+  constexpr std::chrono::minutes longest_silence{125}; // RFC 5382 REQ-5
+  hairpins_.note(tenant, tuple.reversed(), path.id, context_.now_ns + to_ns(longest_silence));
+  const auto onward = hairpins_.find(tenant, tuple, context_.now_ns);
+  const auto slot = onward != 0 ? tables_.paths().find(onward) : none;
+  if (slot == none || tables_.paths()[slot].what != path_table::state::known)
+    return punts_.ask_agent(in, packet_in_reason::hairpin, 0);
+  in.where = place::path(tenant, spi_of(onward, direction::reverse), initial_service_index);
+  in.sent_by = {};
+  join_path(in);
+}
+
+/// The receiver's answer names its path for longer. Until then the agent is asked, and polices, every few seconds.
+void slow_path::turn_hairpin(const install_flow& order) noexcept {
+  const auto slot = tables_.paths().find(order.path);
+  if (slot == none || tables_.paths()[slot].what != path_table::state::known)
+    return execute(refuse{order.hold, refuse::verdict::drop, drop_reason::unknown_path});
+  hairpins_.note(order.tenant, order.forward.reversed(), order.path, context_.now_ns + 1 + to_ns(order.idle_timeout));
+  execute(refuse{order.hold, refuse::verdict::again, drop_reason::unknown_path});
 }
 
 /// Traffic of no service. @param despite the rule that it matches, if any.

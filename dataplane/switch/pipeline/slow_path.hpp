@@ -2,11 +2,12 @@
 // Matches and forwards one parsed packet, whatever it is: it follows its entry, or decide_miss() says what becomes of
 // it. Packets that were held run through it again.
 //
-// It has no state: it joins the stages that have. Threading: one thread, the lcore.
+// It joins the stages that have state, and has only that of hairpins. Threading: one thread, the lcore.
 
 #include "dataplane/switch/pipeline/egress.hpp"
 #include "dataplane/switch/pipeline/flow_ender.hpp"
 #include "dataplane/switch/pipeline/offloader.hpp"
+#include "dataplane/switch/tables/hairpin_table.hpp"
 
 namespace glocal::dataplane {
 
@@ -15,7 +16,8 @@ public:
   slow_path(switch_context& context, forwarding_tables& tables, flow_cache& flows, punt_path& punts, egress& out,
             rewriter_arms& rewriters, offloader& offloads, flow_ender& ender, const plan_policer& plans)
       : context_{context}, tables_{tables}, cache_{flows}, flows_{flows.table()}, punts_{punts}, egress_{out},
-        rewriters_{rewriters}, offloader_{offloads}, ender_{ender}, plans_{plans} {}
+        rewriters_{rewriters}, offloader_{offloads}, ender_{ender}, plans_{plans},
+        hairpins_{std::min(context.config.flows, most_hairpins), context.config.hash_key} {}
 
   /// @param entry what the table has for it. @param answer what the classifier has said of it, if it was asked.
   void process(arrival& in, flow_table::entry entry, classifier_answer answer = {}) noexcept {
@@ -32,14 +34,20 @@ public:
   void release_displaced() noexcept;
   /// The agent's answer when there is no chain for what is held.
   void execute(const refuse& order) noexcept;
+  /// Its answer about a hairpin.
+  void turn_hairpin(const install_flow& order) noexcept;
 
 private:
+  /// 384 KB.
+  static constexpr std::size_t most_hairpins = 16'384;
+
   [[nodiscard]] bool follow_entry(arrival& in, flow_table::entry entry) noexcept;
   void miss(arrival& in, classifier_answer answer = {}) noexcept;
   [[nodiscard]] bool admit(arrival& in, bool is_just_decided) noexcept;
   [[nodiscard]] bool answers_ended_flow(arrival& in) noexcept;
   [[nodiscard]] bool drops_by_plan(const arrival& in, const forwarding_query& query) noexcept;
   void join_path(arrival& in) noexcept;
+  void forward_hairpin(arrival& in, const path_program& path, path_step step) noexcept;
   void pass(arrival& in, bool with_entry, const std::optional<rule_outcome>& despite) noexcept;
 
   switch_context& context_;
@@ -52,6 +60,7 @@ private:
   offloader& offloader_;
   flow_ender& ender_;
   const plan_policer& plans_;
+  hairpin_table hairpins_;
 };
 
 } // namespace glocal::dataplane

@@ -9,7 +9,7 @@ from testbed.web import GOOD
 from tests.system.functions.checks import (assert_finds_path_mtu, assert_found_by_public_address, assert_traced_through, shown_flows,
                                            start_cold)
 
-PUBLIC = "198.51.100.1"
+PUBLIC = "198.51.100.0"
 NEW_SOCKET = f"udp = socket.socket(type=socket.SOCK_DGRAM); udp.connect(({GOOD!r}, 9))"
 HEAR_ALL_ERRORS = "udp.setsockopt(0, 11, 1)"  # IP_RECVERR, without which a socket ignores "time exceeded"
 TWO_HOPS = "udp.setsockopt(0, socket.IP_TTL, 2)"  # the edge takes one, and the NAT the other

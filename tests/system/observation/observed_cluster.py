@@ -6,7 +6,7 @@ subscriber ── home ── core ── border1, border2 ── (one link) ─
 
 from testbed import ClusterFile
 
-SUBSCRIBER, NEIGHBOUR, SERVER, PUBLIC = "10.1.0.7", "10.1.0.8", "203.0.113.9", "198.51.100.1"
+SUBSCRIBER, NEIGHBOUR, SERVER, PUBLIC = "10.1.0.7", "10.1.0.8", "203.0.113.9", "198.51.100.0"
 SUBSCRIBER6, SERVER6, STORE = "fd00:1::7", "2001:db8::9", "10.255.0.30"
 # Ports of the server, by the service that takes them. The subscriber answers at INBOUND.
 PLAIN, TRANSLATED, INBOUND = 9000, 9001, 9002

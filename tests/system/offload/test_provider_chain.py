@@ -76,7 +76,7 @@ def test_a_flow_through_the_nat_loses_nothing_while_its_edge_reloads_or_crashes(
         await_offloaded(lab, "dc2")
         stream.await_whole()
     lab.await_edges("web")
-    eventually(lambda: "198.51.100.1" in lab.glocal("flow", "show", f"{GOOD}:9001", check=False).stdout, "its translation is known")
+    eventually(lambda: "198.51.100.0" in lab.glocal("flow", "show", f"{GOOD}:9001", check=False).stdout, "its translation is known")
     stream.stop()
 
 

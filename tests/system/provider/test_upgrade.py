@@ -12,8 +12,10 @@ from pathlib import Path
 import pytest
 
 from testbed import TOOLS, Lab, eventually
+from testbed.cluster_file import nft
 from testbed.provider.day import Day, Event, reference_file
 from testbed.provider.events import plan
+from testbed.provider.network import public_address
 from testbed.store import SteadyWriter
 
 pytestmark = pytest.mark.long
@@ -57,6 +59,13 @@ def test_a_provider_on_the_last_release_is_upgraded_under_traffic(report, tmp_pa
             radius = file.node(node)["radius"]
             radius["secret_file"] = lab.write("radius.secret", radius.pop("secret"), 0o600)
         file.remove("services", "suspension")  # and has no actions
+        cgnat = file.vnf_class("cgnat")  # nor `nat`
+        pool = cgnat.pop("nat")["pool"]
+        addresses = ", ".join(f"10.1.0.{first}/28 : {public_address(f'10.1.0.{first}')}" for first in range(0, 256, 16))
+        cgnat.update(rewrites=True, tenants=[0], setup=[nft(f"""table ip cgnat {{ chain postrouting {{
+            type nat hook postrouting priority srcnat; oifname "out.*" snat to ip saddr map {{ {addresses} }} fully-random; }}; }}""")])
+        for border in ("border1", "border2"):
+            file.attachment(border)["bgp"]["announce"] += pool
         lab.up(file)
         day = Day(lab, report)
         comes, change, goes = plan(["laptop", "block a site by a service", "laptop"])

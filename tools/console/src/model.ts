@@ -62,7 +62,7 @@ export interface Tables {
     chain?: (string | { classes: string[] })[];
     action?: string;
   }[];
-  classes?: { name: string; version: number; driver: string; instances: number }[];
+  classes?: { name: string; version: number; driver: string; instances: number; nat?: object }[];
 }
 
 export interface InstanceRow {

@@ -88,6 +88,8 @@ void print_changes(const catalogue_options& options, const json& body) {
                              : "version " + cell(from) + " -> " + cell(to))
               << '\n'
               << said_text(at(change, {"difference"}));
+    if (const auto& moved = at(change, {"moved_blocks"}); moved.is_number_unsigned() && moved != 0U)
+      std::cout << "the port blocks of " << cell(moved) << " subscribers " << (is_applied ? "move\n" : "would move\n");
   }
   if (changes.empty())
     std::cout << "nothing changes: the catalogue already matches\n";
@@ -142,6 +144,7 @@ int await_upgrade(const catalogue_options& options, const json& changes) {
 int send_change(const catalogue_options& options, const std::string& target, json body) {
   int code = done;
   body["dry_run"] = options.dry_run;
+  body["move_blocks"] = options.moves_blocks;
   const auto answer = ask(options.how, target, body, code);
   if (!answer)
     return code;

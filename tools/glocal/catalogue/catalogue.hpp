@@ -20,6 +20,7 @@ struct catalogue_options {
   std::optional<std::uint32_t> version;
   /// Says what would change, and changes nothing.
   bool dry_run = false;
+  bool moves_blocks = false;
   /// Returns when the instances of a changed class get no more new flows.
   bool wait = true;
 };

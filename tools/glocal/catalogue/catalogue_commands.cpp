@@ -46,6 +46,8 @@ void add_descriptor_commands(CLI::App& parent, const std::string& command_name, 
   };
   const auto with_flags = [&](CLI::App* sub) {
     sub->add_flag("--dry-run", all->catalogue.dry_run, "show what would change, and change nothing");
+    sub->add_flag("--move-blocks", all->catalogue.moves_blocks,
+                  "allow a change of a NAT that gives subscribers other ports");
     sub->add_flag("--no-wait", all->without_waiting, "do not wait for the instances of a changed class to be replaced");
   };
   const auto with_name = [&](CLI::App* sub) {

@@ -24,7 +24,7 @@ constexpr std::chrono::seconds console_command_time{60};
 
 /// Only what the pages show: the user's own token may read all tables.
 std::string relayed_target(const std::string& resource, const node::api_query& query) {
-  static const std::set<std::string> relayed{"actors", "vnf/logs", "catalogue/show", "catalogue/history"};
+  static const std::set<std::string> relayed{"actors", "vnf/logs", "catalogue/show", "catalogue/history", "nat/edge"};
   if (!relayed.contains(resource))
     throw node::api_refusal{404, "the console does not show '" + resource + "'"};
   auto out = "/api/v1/" + resource;

@@ -62,24 +62,30 @@ store_nodes::reply find_holders(store_nodes& nodes, const std::string& wanted,
                     std::nullopt, true);
 }
 
+std::string utc_cell(const nlohmann::json& ms) {
+  return ms.is_number_integer() ? utc_text(wall_ms{std::chrono::milliseconds{ms.get<std::int64_t>()}}) : "-";
+}
+
 std::string holders_table(const nlohmann::json& found) {
-  const auto time_of = [](const nlohmann::json& ms) {
-    return ms.is_number_integer() ? utc_text(wall_ms{std::chrono::milliseconds{ms.get<std::int64_t>()}}) : "-";
-  };
   table out{{"ADDRESS", "HOLDER", "SINCE", "UNTIL"}};
   for (const auto& one : list(found))
-    out.add({cell(at(one, {"address"})), cell(at(one, {"label"})), time_of(at(one, {"since_ms"})),
-             time_of(at(one, {"until_ms"}))});
+    out.add({cell(at(one, {"address"})), cell(at(one, {"label"})), utc_cell(at(one, {"since_ms"})),
+             utc_cell(at(one, {"until_ms"}))});
   return out.text();
 }
 
-int subscriber_history(const set_options& options, const std::string& wanted, const std::string& time) {
+std::optional<wall_ms> read_past_time(const std::string& text) {
   constexpr std::chrono::sys_days latest = std::chrono::year{2200} / 1 / 1;
-  const auto when = time_in(time);
-  if (!when || *when < wall_ms{} || *when > latest) {
-    complain("'" + time + "' is not a time; write 2027-01-08T14:30:00Z, '2027-01-08 15:30' or seconds since 1970");
+  if (const auto when = time_in(text); when && *when >= wall_ms{} && *when <= latest)
+    return when;
+  complain("'" + text + "' is not a time; write 2027-01-08T14:30:00Z, '2027-01-08 15:30' or seconds since 1970");
+  return std::nullopt;
+}
+
+int subscriber_history(const set_options& options, const std::string& wanted, const std::string& time) {
+  const auto when = read_past_time(time);
+  if (!when)
     return usage;
-  }
   int code = done;
   auto nodes = reach_sets(options, code);
   if (!nodes)

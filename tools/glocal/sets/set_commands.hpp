@@ -54,6 +54,10 @@ int subscriber_disconnect(const set_options& options, const std::string& wanted,
 /// The cluster's nodes, if the store answers within some seconds; else the reason is printed. A command may then wait
 /// for its whole timeout, as a large set takes minutes.
 [[nodiscard]] std::optional<store_nodes> reach_sets(const set_options& options, int& code);
+/// What a user has typed after `--at`. If it is no time, that is printed.
+[[nodiscard]] std::optional<std::chrono::sys_time<std::chrono::milliseconds>> read_past_time(const std::string& text);
+/// Of milliseconds since 1970; `-` for anything else.
+[[nodiscard]] std::string utc_cell(const nlohmann::json& ms);
 /// `GET sets/find` for an address, a prefix or a label.
 [[nodiscard]] store_nodes::reply find_members(store_nodes& nodes, const std::string& wanted);
 /// `GET subscribers/holders` for the same, at that time.

@@ -1,6 +1,7 @@
 // The options of `glocal set` and `glocal subscriber`.
 
 #include "tools/glocal/options.hpp"
+#include "tools/glocal/sets/nat_commands.hpp"
 #include "tools/glocal/sets/set_commands.hpp"
 
 namespace glocal::cli {
@@ -84,6 +85,56 @@ void add_usage_command(const set_command_maker& maker, CLI::App& subscriber) {
   made->add_flag("--csv", wanted->is_csv, "print CSV for a spreadsheet")->excludes("--output");
 }
 
+void add_forward_commands(const set_command_maker& maker, CLI::App& nat) {
+  auto* forward = command(nat, "forward", "Forward ports of subscribers' blocks",
+                          "  glocal nat forward add tcp 198.51.100.0:30022 10.1.0.7:22\n  glocal nat forward ls");
+  forward->require_subcommand(1);
+  const auto wanted = std::make_shared<forward_options>();
+  const auto change = [wanted](const set_options& given) { return nat_change_forward(given, *wanted); };
+  auto* add = maker.add(*forward, "add", "Lead a public port to a subscriber's port; its firewall still decides",
+                        "  glocal nat forward add tcp 198.51.100.0:30022 10.1.0.7:22\n\n"
+                        "The public port has to be in the block that 'glocal subscriber show' gives.",
+                        change);
+  auto* remove = maker.add(*forward, "rm", "Remove a forward; running connections go on",
+                           "  glocal nat forward rm tcp 198.51.100.0:30022", change);
+  for (auto* each : {add, remove}) {
+    each->add_option("PROTOCOL", wanted->protocol, "tcp or udp")->required()->check(CLI::IsMember({"tcp", "udp"}));
+    each->add_option("PUBLIC", wanted->outer, "the public address and port")->required();
+    each->add_option("--tenant", wanted->tenant, "whose addresses they are")->capture_default_str();
+    add_format(each, maker.options().how.format);
+  }
+  add->add_option("TO", wanted->to, "the subscriber's address and port")
+      ->required()
+      ->check([](const std::string& text) { return text.empty() ? "write ADDRESS:PORT" : ""; });
+  add_format(maker.add(*forward, "ls", "List the forwards", "  glocal nat forward ls", nat_list_forwards),
+             maker.options().how.format);
+}
+
+void add_nat_commands(const set_command_maker& maker, CLI::App& app) {
+  auto* nat = command(app, "nat", "Show carrier-grade NATs, find who had a public port, and forward ports",
+                      "  glocal nat ls\n  glocal nat who 198.51.100.0:30001 --at 2027-01-08T14:30:00Z");
+  nat->require_subcommand(1);
+  auto& options = maker.options();
+  add_format(maker.add(*nat, "ls", "List the pools, their instances, and subscribers near their limit",
+                       "  glocal nat ls", nat_list),
+             options.how.format);
+  const auto outer = std::make_shared<std::string>();
+  const auto time = std::make_shared<std::optional<std::string>>();
+  auto* who =
+      maker.add(*nat, "who", "Name the address and the subscriber that had a public port",
+                "  glocal nat who 198.51.100.0:30001\n  glocal nat who 198.51.100.0:30001 --at 2027-01-08T14:30:00Z\n\n"
+                "Where the history can't tell, it lists every candidate.",
+                [outer, time](const set_options& given) { return nat_who(given, *outer, *time); });
+  who->add_option("ADDRESS:PORT", *outer, "a public address and port")->required();
+  who->add_option("--at", *time, "by default now; local time unless it has a zone")->option_text("TIME");
+  add_format(who, options.how.format);
+  maker
+      .add(*nat, "export", "Print each subscriber's address with its block of ports, as CSV",
+           "  glocal nat export > blocks.csv", nat_export)
+      ->add_option("CLASS", options.name, "by default all NATs");
+  add_forward_commands(maker, *nat);
+}
+
 } // namespace
 
 void add_set_commands(CLI::App& app, int& result) {
@@ -149,7 +200,7 @@ void add_set_commands(CLI::App& app, int& result) {
   subscriber->require_subcommand(1);
   const auto time = std::make_shared<std::optional<std::string>>();
   sub =
-      maker.add(*subscriber, "show", "Show a subscriber's addresses, sets, plan, usage, services, instances and flows",
+      maker.add(*subscriber, "show", "Show a subscriber's addresses, sets, plan, usage, port block, services and flows",
                 "  glocal subscriber show 10.1.0.7\n  glocal subscriber show alice\n"
                 "  glocal subscriber show 10.1.0.7 --at 2027-01-08T14:30:00Z",
                 [wanted, time](const set_options& given) {
@@ -169,6 +220,7 @@ void add_set_commands(CLI::App& app, int& result) {
   sub->add_option("ADDRESS|LABEL", *wanted, "an address, a prefix or a label")->required();
   sub->add_option("--tenant", *tenant, "whose addresses they are")->capture_default_str();
   add_format(sub, options.how.format);
+  add_nat_commands(maker, app);
 }
 
 } // namespace glocal::cli

@@ -7,6 +7,7 @@
 #include "tools/glocal/flows/flow_search.hpp"
 #include "tools/glocal/flows/flow_table.hpp"
 #include "tools/glocal/flows/flows.hpp"
+#include "tools/glocal/sets/nat_commands.hpp"
 #include "tools/glocal/sets/set_commands.hpp"
 #include "tools/glocal/table.hpp"
 
@@ -193,10 +194,14 @@ int subscriber_show(const set_options& options, const std::string& wanted) {
   const auto used = recent_usage(*nodes, metered.empty() ? wanted : cell(at(metered.front(), {"label"})));
   if (!used)
     return used.error();
+  const auto blocks = blocks_of_subscriber(*nodes, facts.addresses);
+  if (!blocks)
+    return blocks.error();
   if (options.how.format == output::json)
     std::cout << dump({{"holders", facts.holders},
                        {"subscribers", metered},
                        {"usage", *used},
+                       {"port_blocks", *blocks},
                        {"sets", *found},
                        {"services", services},
                        {"instances", instances},
@@ -207,6 +212,7 @@ int subscriber_show(const set_options& options, const std::string& wanted) {
               << (found->empty() ? "It is in no set.\n" : members_table(*found)) << '\n'
               << (metered.empty() ? "" : plans_table(metered) + '\n')
               << (used->empty() ? "" : usage_table(*used) + '\n')
+              << (blocks->empty() ? "" : blocks_table(*blocks) + '\n')
               << (services.empty()
                       ? "No service takes its flows.\n"
                       : table_of_fields({"SERVICE", "TENANT", "PRIORITY"}, services, {"name", "tenant", "priority"}))

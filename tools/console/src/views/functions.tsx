@@ -6,6 +6,7 @@ import type { Cluster, NodeAnswer } from "../model";
 import { Link, nodeAddress, withQuery } from "../route";
 import { Await, Badge, Card, Facts, Find, isFound, Note, Problem, Table, Toolbar, type ViewProps } from "../widgets";
 import { Descriptor } from "./descriptor";
+import { NatPool } from "./nat";
 
 export function InstanceCard({ cluster, instance }: { cluster: Cluster; instance: Instance }) {
   return (
@@ -52,8 +53,13 @@ function Chosen({ cluster, query, instances }: ViewProps & { instances: Instance
     );
   }
   const name = query.class ?? classes[0]?.name;
-  const latest = classes.find((each) => each.name === name)?.version;
-  return name ? <Descriptor kind="class" name={name} latest={latest} query={query} /> : null;
+  const chosen = classes.find((each) => each.name === name);
+  return name ? (
+    <>
+      {chosen?.nat && <NatPool name={name} />}
+      <Descriptor kind="class" name={name} latest={chosen?.version} query={query} />
+    </>
+  ) : null;
 }
 
 export function Functions({ cluster, query }: ViewProps) {

@@ -1,0 +1,57 @@
+// The mappings of one running instance of a carrier-grade NAT: the border between the session keeper and the function's
+// nftables.
+//
+// Threading: as the instance's session_table, and in one order with its calls.
+#pragma once
+
+#include "actors/model/nat_rows.hpp"
+
+#include <chrono>
+#include <functional>
+#include <set>
+
+namespace glocal::actors {
+
+/// What RFC 8158 has collectors told of a subscriber's block.
+struct block_event {
+  /// Numbers are those of natEvent.
+  enum class kind : std::uint8_t { exhausted = 12, first_use = 16, unused = 17 };
+
+  kind what = kind::first_use;
+  ip_address subscriber;
+  model::port_block block;
+  /// Of `exhausted`.
+  std::uint8_t protocol = 0;
+
+  bool operator==(const block_event&) const = default;
+};
+
+struct nat_news {
+  /// In their order: a mapping that is worth storing is there (true), or has gone.
+  std::vector<std::pair<model::nat_mapping, bool>> mappings{};
+  std::vector<block_event> events{};
+  /// As in model::nat_heartbeat, if it may have changed; with one mapping more if there are more.
+  std::optional<std::vector<model::nat_mapping>> lingering{};
+
+  [[nodiscard]] bool empty() const noexcept { return mappings.empty() && events.empty() && !lingering; }
+};
+
+class nat_table {
+public:
+  virtual ~nat_table() = default;
+
+  /// In place of the former listener.
+  virtual void listen(std::function<void(nat_news)> listener) = 0;
+  /// Connections keep their ports. @param done gets why the kernel has refused it, or nothing.
+  virtual void set_pool(model::nat_pool pool, std::function<void(std::string)> done) = 0;
+  /// Replaces the former ones. Those outside their subscribers' blocks are ignored.
+  virtual void set_forwards(std::vector<model::nat_mapping> forwards) = 0;
+  /// Keeps these mappings for as long as one of UDP lasts. Then all mappings of the group are reported.
+  virtual void adopt(std::uint16_t group, std::vector<model::nat_mapping> mappings) = 0;
+  /// The function gives out ports of these groups and of no others. At `until` the kernel stops that by itself.
+  /// @param done may be null. By then the listener has heard of all mappings that were made before.
+  virtual void allocate(std::set<std::uint16_t> groups, std::chrono::steady_clock::time_point until,
+                        std::function<void()> done) = 0;
+};
+
+} // namespace glocal::actors
