@@ -1,4 +1,4 @@
-# The service of configs/figure3.yaml with a policy in Lua (docs/scripts.md). Try nearest.lua in its place.
+# The service of configs/figure3.yaml with a policy in Lua (docs/policies.md). Try nearest.lua in its place.
 services:
   - name: web
     match:
