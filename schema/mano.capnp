@@ -69,6 +69,37 @@ struct ChainAnswer {
   }
 }
 
+struct BypassRequest {
+  # An edge to the edge of an instance: may these connections skip it? See actors/model/bypass.hpp.
+  instance @0 :Text;
+  lease @1 :UInt64;
+  sentNs @2 :UInt64;
+  questions @3 :List(Question);
+  released @4 :List(UInt64);
+
+  struct Question {
+    id @0 :UInt64;
+    path @1 :UInt32;
+    tuple @2 :Model.FiveTuple;
+  }
+}
+
+struct BypassNews {
+  instance @0 :Text;
+  lease @1 :UInt64;
+  series @2 :UInt64;
+  number @3 :UInt64;
+  sentNs @4 :UInt64;
+  answers @5 :List(Answer);
+
+  struct Answer {
+    id @0 :UInt64;
+    verdict @1 :UInt8;
+    leavesAs @2 :Model.FiveTuple;
+    refreshMs @3 :UInt32;
+  }
+}
+
 struct LifecycleReply {
   union {
     # Where the instance can be reached: the hosting edge's RLOC.

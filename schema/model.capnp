@@ -80,6 +80,7 @@ struct VnfClass {
   sessions @33 :Bool;
   nat @34 :NatPool;
   # Absent: it is no carrier-grade NAT.
+  bypass @35 :UInt8;
 
   struct NamedText {
     name @0 :Text;
@@ -142,6 +143,7 @@ struct Service {
   sets @11 :List(MatchSets);
   inbound @12 :UInt8;
   action @13 :UInt8;
+  allowsBypass @14 :Bool = true;
 }
 
 struct MatchSets {

@@ -136,6 +136,7 @@ void write(schema::VnfClass::Builder out, const vnf_class& value) {
   out.setHasSides(value.has_sides);
   out.setStatesSessions(value.sessions.has_value());
   out.setSessions(value.sessions.value_or(false));
+  out.setBypass(static_cast<std::uint8_t>(value.bypass));
   out.setMode(static_cast<std::uint8_t>(value.mode));
   out.setTranslations(text(value.translations));
   out.setStatesWholeFrames(value.whole_frames.has_value());
@@ -191,6 +192,9 @@ vnf_class read(schema::VnfClass::Reader in) {
   out.has_sides = in.getHasSides();
   if (in.getStatesSessions())
     out.sessions = in.getSessions();
+  if (in.getBypass() > static_cast<std::uint8_t>(bypass_mode::established))
+    throw malformed{};
+  out.bypass = static_cast<bypass_mode>(in.getBypass());
   out.mode = static_cast<vnf_mode>(in.getMode());
   out.translations = read(in.getTranslations());
   if (in.getStatesWholeFrames())
@@ -340,6 +344,7 @@ void write(schema::Service::Builder out, const service& value) {
   out.setAffinity(static_cast<std::uint8_t>(value.affinity));
   out.setDecide(static_cast<std::uint8_t>(value.decide));
   write(out.initSets(static_cast<unsigned>(value.sets.size())), value.sets);
+  out.setAllowsBypass(value.allows_bypass);
   out.setInbound(static_cast<std::uint8_t>(value.inbound));
   out.setAction(static_cast<std::uint8_t>(value.action));
   auto branches = out.initBranches(static_cast<unsigned>(value.branches.size()));
@@ -389,6 +394,7 @@ service read(schema::Service::Reader in) {
   out.affinity = static_cast<affinity>(in.getAffinity());
   out.decide = static_cast<decider>(in.getDecide());
   out.sets = read(in.getSets(), out.matches.size());
+  out.allows_bypass = in.getAllowsBypass();
   out.inbound = static_cast<inbound>(in.getInbound());
   out.action = static_cast<service_action>(in.getAction());
   out.branches = read(in.getBranches(), out.chain.size());

@@ -37,6 +37,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   check<service>(in);
   check<chain_question>(in);
   check<chain_answer>(in);
+  check<bypass_request>(in);
+  check<bypass_news>(in);
   check<service_path>(in);
   check<flow_record>(in);
   check<translation>(in);

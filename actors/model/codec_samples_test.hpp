@@ -2,6 +2,7 @@
 // One of each value of the global state and of each message between MANO and VNF hosts, for the codec's test and its
 // fuzzer.
 
+#include "actors/model/bypass.hpp"
 #include "actors/model/central_decision.hpp"
 #include "actors/model/codec.hpp"
 #include "actors/model/session.hpp"
@@ -39,6 +40,7 @@ inline service scripted_web() {
   out.policy.kind = policy::kind::script;
   out.policy.script = {"mine.lua", "function choose() end\n"};
   out.decide = decider::central;
+  out.allows_bypass = false;
   return out;
 }
 
@@ -87,6 +89,8 @@ inline auto all() {
       web(),
       scripted_web(),
       chain_question{"web", 77, {{tuple, "inet-edge", true}, {tuple.reversed()}}, {"dc2"}, 12, true},
+      bypass_request{"fw-1", 7, 8, {{1, 100, tuple}}, {2, 3}},
+      bypass_news{"fw-1", 7, 9, 1, 8, {{1, bypass_news::verdict::granted, tuple, std::chrono::seconds{2}}}},
       chain_answer{{{{"fw-1", "-"}, "", "by lot", "mine.lua:1: no"}, {{}, "firewall"}}},
       service_path{0xabcdee, "web", {"fw-1", "opt-2"}, 7, {{1, "opt-3"}}},
       flow_record{"web", "sub-edge", 0xabcdee, tuple, 7, "kim", true, true},

@@ -115,6 +115,9 @@ enum class vnf_mode : std::uint8_t {
 };
 inline constexpr std::chrono::milliseconds default_startup_timeout{300'000};
 
+/// Which connections an instance lets skip it (docs/bypass.md). Numbers are those of the schema.
+enum class bypass_mode : std::uint8_t { never, marked, established };
+
 /// A VNF class: what can be instantiated, in the spirit of an ETSI VNFD (docs/descriptors.md).
 struct vnf_class {
   std::string name;
@@ -166,6 +169,8 @@ struct vnf_class {
   std::optional<bool> sessions{};
   /// It is a carrier-grade NAT, whose rules glocal writes. Then it rewrites, has sessions, and serves one tenant.
   std::optional<nat_pool> nat{};
+  /// With any other than `never` it has sessions.
+  bypass_mode bypass = bypass_mode::never;
 
   [[nodiscard]] bool is_per_subscriber() const noexcept { return per_subscriber.value_or(rewrites); }
 
@@ -311,6 +316,8 @@ struct service {
   model::inbound inbound = model::inbound::drop;
   /// With any other, `chain` is empty.
   service_action action = service_action::chain;
+  /// Its connections may skip the functions that grant it.
+  bool allows_bypass = true;
 
   [[nodiscard]] bool blocks() const noexcept { return action >= service_action::drop; }
   bool operator==(const service&) const = default;
@@ -354,6 +361,12 @@ struct service_path {
   std::vector<path_handover> handovers{};
   std::optional<path_nat> nat{};
 
+  /// The instances that its packets cross, in the order of the initiator's.
+  [[nodiscard]] std::vector<std::string> hops() const {
+    auto out = instances;
+    std::erase_if(out, [](const std::string& name) { return !is_instance(name); });
+    return out;
+  }
   /// `instances`, and then the heirs.
   [[nodiscard]] std::vector<std::string> names() const {
     auto out = instances;

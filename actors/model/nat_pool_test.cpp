@@ -35,7 +35,9 @@ TEST_CASE("no two subscribers share a port, and what is appended moves no block"
   const auto seed = GENERATE(range(1U, 31U));
   CAPTURE(seed);
   std::mt19937 random{seed};
-  const auto draw = [&](const char* head, unsigned third) { return prefix_of(std::format("{}.{}.0/{}", head, third, 24 + (random() % 9))); };
+  const auto draw = [&](const char* head, unsigned third) {
+    return prefix_of(std::format("{}.{}.0/{}", head, third, 24 + (random() % 9)));
+  };
   nat_pool pool{{draw("100.64", 9), draw("100.64", 2)}, {}, static_cast<std::uint16_t>(16 + (random() % 20'000))};
   for (unsigned third = 200; pool.addresses.empty() || pool.block_count() < pool.subscriber_count(); --third)
     pool.addresses.push_back(draw("198.18", third));

@@ -25,6 +25,8 @@ std::uint64_t recipe_of(const vnf_class& of) {
     hash = hash_text(*of.whole_frames ? "whole frames" : "plain frames", hash);
   if (of.sessions)
     hash = hash_text(*of.sessions ? "sessions" : "no sessions", hash);
+  if (of.bypass != bypass_mode::never)
+    hash = hash_text(of.bypass == bypass_mode::marked ? "bypass marked" : "bypass established", hash);
   if (traits_of_driver(of.driver).runs_images) {
     for (const auto* text : {&of.image, &of.kernel, &of.initrd, &of.kernel_arguments})
       hash = hash_text(*text, hash);

@@ -1,5 +1,5 @@
 #pragma once
-// The policy `script`: an operator's Lua function chooses the chain (docs/scripts.md).
+// The policy `script`: an operator's Lua function chooses the chain (docs/policies.md).
 //
 // Invariant: what choose() returns is one present candidate of each class, whatever the script does. The interpreter
 // starts with the first flow, and anew after a run that met a bound. Threading: not thread-safe; it lives in one

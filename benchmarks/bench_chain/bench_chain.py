@@ -8,7 +8,7 @@ tcp: four downloads at once (iperf3).
 udp: datagrams of 18 bytes, as in a 64-byte frame, sent as fast as one sender can; what arrives counts (iperf3).
 latency: one HTTP request at a time on one connection (wrk, nginx).
 connections: 32 clients that open a connection for each request (wrk, nginx).
-It fails when traffic does not arrive or goes round a function; never for a speed."""
+It fails when traffic does not arrive or goes round a function that grants no bypass; never for a speed."""
 
 import argparse
 import contextlib
@@ -54,7 +54,7 @@ def networks(row: Row, with_tcp: bool) -> Iterator[list[Network]]:
         else:
             lab = stack.enter_context(Lab(as_nobody=row.ordinary_user and os.geteuid() == 0))
             lab.up(file)
-        found = [Network("glocal", lab, row.server, functions_of(file))]
+        found = [Network("glocal", lab, row.server, functions_of(file), may_bypass=row.bypass)]
         if row.changes:
             found[-1].meanwhile = changes.of_glocal(lab).running
         for name in ("kernel", NO_OFFLOADS) if with_tcp else ("kernel",):

@@ -23,6 +23,7 @@ class Row:
     qinq: bool = False
     changes: bool = False
     ordinary_user: bool = False
+    bypass: bool = False
 
     @property
     def server(self) -> str:
@@ -38,6 +39,8 @@ ROWS = {
     "figure3": Row("Figure 3: a firewall and a TCP optimiser", nat=False),
     "nat": Row("a firewall and the shipped CGNAT"),
     "cards": Row("as nat, attached by `interface:` to links that carry frames of their MTU to receivers with GRO", cards=True),
+    "bypass": Row("as nat, and both functions grant bypass; the kernel's chain has no flowtables", bypass=True),
+    "bypass-cards": Row("as cards, and both functions grant bypass", cards=True, bypass=True),
     "container": Row("as nat, with the firewall in a container that takes whole frames", container=True),
     "ipv6": Row("as figure3, with IPv6 flows", nat=False, ipv6_flows=True),
     "ipv6-underlay": Row("as nat, over an IPv6 underlay", ipv6_underlay=True),
@@ -83,6 +86,9 @@ def cluster_file(row: Row, directory: Path) -> ClusterFile:
         for name in ("cgnat-1", "cgnat-2"):
             file.add_instance(name, "cgnat", "dc2")
         service["chain"] = ["firewall", "cgnat"]
+    if row.bypass:
+        for name in service["chain"]:
+            file.vnf_class(name)["bypass"] = "established"
     if row.container:
         file.vnf_class("firewall").update(
             driver="container", image=busybox_image(directory), whole_frames=True,

@@ -37,6 +37,7 @@ class Network:
     server: str
     # For each function of the chain: its edge, and the instances that it may have there.
     functions: list[tuple[str, list[str]]]
+    may_bypass: bool = False
     # Each iperf3 test gets a server of its own: one that is still ending the test before refuses the next.
     last_port: int = 5200
     # What goes on during a turn, and adds figures of its own.
@@ -118,6 +119,8 @@ def measure(network: Network, test: str, seconds: int) -> Figures:
     with network.meanwhile() as further:
         figures, delivered = TESTS[test](network, seconds)
     crossed = [now - then for now, then in zip(network.bytes_into_functions(), before)]
-    if delivered == 0 or min(crossed) < delivered:
+    if delivered == 0 or min(crossed) < (1 if network.may_bypass else delivered):
         raise Failure(f"{network.name}, {test}: {delivered} bytes arrived, and {crossed} crossed the functions")
+    if network.may_bypass and test == "tcp":
+        figures["tcp_bypass_percent"] = max(0.0, 100 * (1 - max(crossed) / delivered))
     return figures | further

@@ -20,7 +20,8 @@ struct parameters {
   double flow_s = 20;
   /// A map of this side; light in fibre needs 5 us/km, and no fibre runs straight: 7 us/km. 100 us within a site.
   double side_km = 1000, us_per_km = 7, least_us = 100;
-  /// Edges decide from the delays of all pairs, not only of those that are published (docs/steering.md, "Links").
+  /// Edges decide from the delays of all pairs, not only of those that are published (docs/routing.md, "Probes between
+  /// edges").
   bool knows_all_links = false;
   /// State in a digest is so old when it arrives, and serves for one period.
   double age_s = 1, period_s = 1;

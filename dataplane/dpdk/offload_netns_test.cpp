@@ -351,6 +351,8 @@ public:
     for (const auto& each : process ? process->lcore.events() : std::vector<event>{})
       if (const auto* told = std::get_if<flow_translated>(&each))
         translations.push_back(*told);
+      else if (const auto* wanted = std::get_if<shortcut_wanted>(&each))
+        shortcuts.push_back(*wanted);
     return out;
   }
 
@@ -424,6 +426,7 @@ public:
   std::optional<edge_process> process;
   /// What `process` has told while frames came in.
   std::vector<flow_translated> translations;
+  std::vector<shortcut_wanted> shortcuts;
 };
 
 void mend_ipv4_checksum(bytes& frame, std::size_t at) {
@@ -621,6 +624,53 @@ TEST_CASE("a frame with an unfinished checksum is forwarded by the kernel, and a
         CHECK(result.sent == as_segments(net.reference, in, request));
       }
     }
+}
+
+TEST_CASE("the kernel translates in a NAT's place as the lcore does, whole frames too", "[kernel]") {
+  if (!make_links())
+    return;
+  const auto seed = Catch::rngSeed();
+  INFO("replay with --rng-seed " << seed);
+  std::mt19937_64 dice{seed};
+  const auto protocol = GENERATE(ip_protocol::tcp, ip_protocol::udp);
+  const bool is_v6 = GENERATE(false, true);
+  CAPTURE(protocol, is_v6);
+  lab net;
+  net.order(set_path{{.id = path, .hops = {remote_hop(another_edge)}, .skippable = 1}, path});
+  auto flow = net.decide(path, protocol, is_v6);
+  flow.entries.resize(1);
+  for (std::uint64_t i = 0; i <= bypass::least_packets; ++i)
+    (void)net.compare(flow.plain(flow.entries[0]));
+  net.advance(offload_upkeep::collect_interval);
+  for (const auto& each : net.process->lcore.events())
+    if (const auto* wanted = std::get_if<shortcut_wanted>(&each))
+      net.shortcuts.push_back(*wanted);
+  auto outside = flow.forward;
+  outside.source = parse_ip(is_v6 ? "2001:db8:64::1" : "198.51.100.1").value();
+  outside.source_port = 2000;
+  net.order(lease_shortcuts{1, net.reference.now_ns + to_ns(5s)});
+  net.order(set_shortcut{net.shortcuts.at(0).id, 0, flow.forward, 1, outside, 10s});
+  REQUIRE_FALSE(net.compare(flow.plain(flow.entries[0])));
+  for (int i = 0; i < 200; ++i) {
+    bytes payload(dice() % 1400);
+    std::ranges::generate(payload, [&] { return static_cast<std::byte>(dice()); });
+    CHECK(net.compare({host, flow.packet(flow.entries[0]).payload(payload).build()}));
+  }
+  for (const std::size_t payload_bytes : {1, 493, 10'007}) {
+    if (payload_bytes > 1400 && protocol == ip_protocol::udp && !can_send_long_datagrams())
+      continue;
+    const auto [in, request] = unfinished_frame(flow, flow.entries[0], payload_bytes);
+    const auto result = net.inject(in, request, payload_bytes > 1400 ? 11 : 1);
+    CHECK(result.by_kernel);
+    CHECK(without_outer_ids(result.sent) == as_segments(net.reference, in, request));
+  }
+  net.advance(offload_upkeep::collect_interval);
+  const auto bypassed = net.process->lcore.channel.statistics().bypassed_bytes[1].value();
+  CHECK(bypassed > 0);
+  CHECK(bypassed == net.reference.channel.statistics().bypassed_bytes[1].value());
+
+  net.order(set_shortcut{net.shortcuts.at(0).id, 0, flow.forward});
+  CHECK_FALSE(net.compare(flow.plain(flow.entries[0])));
 }
 
 TEST_CASE("a frame whose unfinished checksum would overwrite its ports is not forwarded", "[kernel]") {

@@ -65,6 +65,10 @@ struct offload_action {
   std::uint16_t path_vlan = 0;
   /// Indices of the meters that its packets have to pass (subscriber_meter.h), by direction; 0: none.
   std::array<std::uint32_t, 2> meters{};
+  /// The packet gets these addresses and ports. REQUIRES: offload_traits::takes_rewriters.
+  std::optional<five_tuple> translated{};
+  /// The entry ends by itself then, CLOCK_MONOTONIC; 0: never. REQUIRES: 0 unless the offload is immediate.
+  std::uint64_t until_ns = 0;
 
   bool operator==(const offload_action&) const = default;
 };
@@ -91,7 +95,7 @@ struct offload_traits {
   /// To add or stop an entry is a write to memory, and read() is never late. So a connection is worth its entries from
   /// its SYN on, and a change may stop them one by one.
   bool is_immediate = false;
-  /// Entries may name the arms of functions that rewrite.
+  /// Entries may name the arms of functions that rewrite, and translate in their place.
   bool takes_rewriters = false;
   /// Outer headers may be IPv6. The edge then sends no UDP checksum there: the segments of a whole frame would all get
   /// the same one.
@@ -117,6 +121,8 @@ public:
   [[nodiscard]] virtual std::optional<handle> put(const offload_entry& entry) noexcept = 0;
   /// It forwards no more, unless it is put() again. @return whether read() has all its packets; if not, ask again.
   [[nodiscard]] virtual bool stop(handle entry) noexcept = 0;
+  /// Changes offload_action::until_ns.
+  virtual void extend(handle /*entry*/, std::uint64_t /*until_ns*/) noexcept {}
   /// Frees the handle. REQUIRES: stop() has returned true.
   virtual void release(handle entry) noexcept = 0;
   /// Since it was added.

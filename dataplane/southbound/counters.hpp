@@ -75,6 +75,8 @@ struct counters {
   counter fast_path_packets;
   /// Packets that the offload has forwarded, which all other counters include; and its entries now.
   counter offloaded_packets, offloaded_now;
+  /// Bytes of IP that were led past some functions of their chain here, and past all.
+  std::array<counter, 2> bypassed_bytes;
   counter classifier_lookups;
   /// Packets without an entry whose mappings were there at once, and lookups that packets have waited for.
   counter mapping_hits, mapping_misses;

@@ -59,6 +59,8 @@ struct path_program {
   std::uint16_t bypassed = 0;
   /// A hop at another edge changes addresses or ports; of those here their tags say so. The flow file does not keep it.
   bool rewrites_elsewhere = false;
+  /// Bit i: `hops[i]` may let connections skip it (docs/bypass.md). The flow file does not keep this either.
+  std::uint16_t skippable = 0;
 
   /// Hops and bypassed classes.
   [[nodiscard]] std::size_t chain_length() const noexcept {

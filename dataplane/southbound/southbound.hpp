@@ -319,10 +319,29 @@ struct send_check {
   std::uint32_t sequence = 0;
 };
 
+/// The answer to a shortcut_wanted, and each change of it (pipeline/bypass.hpp).
+struct set_shortcut {
+  /// These three as that event has them.
+  std::uint64_t id = 0;
+  std::uint32_t tenant = 0;
+  five_tuple tuple{};
+  /// How many functions in a row its packets skip; 0: none.
+  std::uint8_t skips = 0;
+  /// As the last of those would give them back.
+  five_tuple leaves_as{};
+  /// So often one of them has to cross those functions all the same.
+  std::chrono::milliseconds refresh{0};
+};
+
+/// Shortcuts hold until then, CLOCK_MONOTONIC. Those that were set under another epoch have ended.
+struct lease_shortcuts {
+  std::uint64_t epoch = 0, until_ns = 0;
+};
+
 using command = std::variant<std::monostate, add_port, remove_port, set_classifier, set_mappings, set_known_rlocs,
                              set_path, remove_path, install_flow, refuse, remove_flow, start_trace, stop_trace, probe,
                              send_check, set_detours, list_flows, list_paths, disown_flow, barrier, set_secrets,
-                             set_capture, list_usage, end_flows, set_meters>;
+                             set_capture, list_usage, end_flows, set_meters, set_shortcut, lease_shortcuts>;
 static_assert(sizeof(command) <= 128, "one goes from processor to processor for each new flow");
 
 // --- Events, switch → agent. Plain records.
@@ -479,6 +498,23 @@ struct flow_usage {
   std::uint64_t began_ns = 0;
   /// Of its initiator and of its responder; `no_port`: across the overlay.
   std::array<port_id, 2> ports{no_port, no_port};
+  /// In a listing: by direction, the hops that this edge leads its packets past. Bits as of path_program::skippable.
+  std::array<std::uint16_t, 2> skipped{};
+};
+
+/// A lasting connection's packets enter their path here, or come out of a function, and the function before or behind
+/// that place may be skipped. Told again while packets come, at least every 30 s.
+struct shortcut_wanted {
+  /// Another for each connection of a tuple, and whenever its path has changed.
+  std::uint64_t id = 0;
+  std::uint32_t tenant = 0, path = 0;
+  /// As the packets have it.
+  five_tuple tuple{};
+  direction way = direction::forward;
+  /// How many functions they have behind them, and how many they skip now.
+  std::uint8_t position = 0, skips = 0;
+  /// Of the function that they have come out of; `no_port` at position 0.
+  port_id in_arm = no_port;
 };
 
 /// One lcore has ended a listing.
@@ -489,7 +525,7 @@ struct usage_listed {
 };
 
 using event = std::variant<packet_in, flow_removed, flow_listed, host_appeared, barrier_passed, flow_translated,
-                           flow_usage, usage_listed, flow_rematched>;
+                           flow_usage, usage_listed, flow_rematched, shortcut_wanted>;
 static_assert(std::is_trivially_copyable_v<event>);
 
 // --- The border

@@ -33,6 +33,7 @@ enum class trace_step : std::uint8_t {
   released,  ///< value: nanoseconds held
   passed,    ///< the answer was to route it by its destination; value: nanoseconds held
   // Out
+  skipped,      ///< `hops` functions from hop `si` of path `spi` on; reverse; tuple: as they would give it back
   path_step,    ///< to hop `si` of path `spi`; reverse; hops; port: the arm, or address: the RLOC; neither: the egress
   eid_route,    ///< by destination; port: local, or address: the RLOC; neither: there is none
   encapsulated, ///< address: RLOC; spi, si; value: trace_carriage; length of the outer IP packet

@@ -43,6 +43,7 @@ public:
   [[nodiscard]] std::uint32_t wire_destination() const noexcept { return load_native<std::uint32_t>(ip_ + 16); }
   /// Both addresses, and both ports, as they stand in the frame.
   [[nodiscard]] const std::byte* addresses() const noexcept { return ip_ + 12; }
+  [[nodiscard]] const std::byte* header() const noexcept { return ip_; }
   [[nodiscard]] const std::byte* ports() const noexcept { return ip_ + ipv4_header_bytes; }
 
   /// REQUIRES: ttl > 1.
@@ -73,6 +74,7 @@ public:
     return protocol() == ip_protocol::tcp ? load_u8(ports() + 13) : std::uint8_t{0};
   }
   [[nodiscard]] const std::byte* addresses() const noexcept { return ip_ + 8; }
+  [[nodiscard]] const std::byte* header() const noexcept { return ip_; }
   [[nodiscard]] const std::byte* ports() const noexcept { return ip_ + ipv6_header_bytes; }
 
   static void decrement_ttl(std::byte* frame) noexcept {

@@ -165,13 +165,23 @@ std::string usage_text(caf::actor_system& system, const caf::actor& agent,
   caf::error failure;
   const auto write = [&](const actors::usage_of_flows& usage) {
     const auto now_ns = monotonic_ns();
+    const auto skipped = [&](const dataplane::flow_usage& flow, std::size_t way, std::string_view name) {
+      if (flow.skipped.at(way) == 0 || !usage.paths.contains(flow.path))
+        return std::string{};
+      auto instances = nlohmann::json::array();
+      for (const auto& [i, instance] : usage.paths.at(flow.path).hops() | std::views::enumerate)
+        if ((flow.skipped.at(way) >> i & 1) != 0)
+          instances.push_back(instance);
+      return fmt::format(R"(,"{}":{})", name, instances.dump());
+    };
     for (const auto& flow : usage.items)
       fmt::format_to(std::back_inserter(out),
                      R"({}{{"tuple":"{}","tenant":{},"age_s":{:.3f},"packets":{},"bytes":{},)"
-                     R"("reply_packets":{},"reply_bytes":{}}})",
+                     R"("reply_packets":{},"reply_bytes":{}{}{}}})",
                      out.empty() ? "" : ",", to_string(flow.forward), flow.tenant,
                      static_cast<double>(now_ns - flow.first_ns) / 1e9, flow.counts.packets[0], flow.counts.bytes[0],
-                     flow.counts.packets[1], flow.counts.bytes[1]);
+                     flow.counts.packets[1], flow.counts.bytes[1], skipped(flow, 0, "bypasses"),
+                     skipped(flow, 1, "replies_bypass"));
   };
   caf::scoped_actor self{system};
   for (const auto& which : wanted) {

@@ -1,5 +1,5 @@
 #pragma once
-// What an edge's API says of the packets that pass it: captures, and the counts of flows (docs/capture.md).
+// What an edge's API says of the packets that pass it: captures, and the counts of flows (docs/trace.md).
 //
 // POST capture/start {"match", "both_directions", "tenant", "port", "count", "seconds", "snap_length"}
 // POST capture/read  {"session", "follow"}   the oldest packets, each once; keeps the capture alive

@@ -1,5 +1,5 @@
 #pragma once
-// Where a watch is, as the id of a server-sent event (docs/store-api.md, "Watches"): a revision when there is one slot,
+// Where a watch is, as the id of a server-sent event (docs/api.md, "Watches"): a revision when there is one slot,
 // else all slots' revisions, packed; then a dot and, in hexadecimal, the store that they are of.
 
 #include "store/api/types.hpp"

@@ -1,5 +1,5 @@
 #pragma once
-// The store for programs that speak HTTP and JSON: /api/v1/store/… (docs/store-api.md). Any node serves all of it; it
+// The store for programs that speak HTTP and JSON: /api/v1/store/… (docs/api.md). Any node serves all of it; it
 // reaches the slots through this node's store client, as the node's own actors do.
 
 #include "node/api/own_rights.hpp"

@@ -1,5 +1,5 @@
 #pragma once
-// The store over HTTP: what a request asks, and how its answer reads (docs/store-api.md).
+// The store over HTTP: what a request asks, and how its answer reads (docs/api.md).
 //
 // Keys and values are bytes. As JSON each is either text ("key") or base64 ("key_base64"): callers give one of the two,
 // answers have text where the bytes are UTF-8, unless the caller wants base64 throughout. Requests are hostile: what is

@@ -1,6 +1,6 @@
 #pragma once
 // Watches of the store on their way to clients of the HTTP API: takes what the store client delivers and writes it as
-// server-sent events (docs/store-api.md). One for a node; register it under store_watches_name.
+// server-sent events (docs/api.md). One for a node; register it under store_watches_name.
 //
 // An event has an id where a client that comes again could go on: behind `live`, and then at most once a second, or
 // with every change where one key is watched. None between `resync` and `live`, when rows come in no order of

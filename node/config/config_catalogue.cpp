@@ -244,6 +244,8 @@ void check_driver(const yaml_field& in, model::vnf_class& out) {
   allow("translations", &traits::runs_commands);
   if (out.sessions == true)
     allow("sessions", &traits::has_conntrack);
+  if (out.bypass != model::bypass_mode::never)
+    allow("bypass", &traits::has_conntrack);
 }
 
 /// A mirror is beside the way: packets neither come back from it nor wait for it.
@@ -261,6 +263,21 @@ void check_mirror(const yaml_field& in, model::vnf_class& out) {
                       "remove 'protocol': the edge watches its processes and link");
   out.when_down = model::fallback::pass;
   out.health.protocol = 0;
+}
+
+/// A grant is a conntrack entry that the edge follows.
+void check_bypass(const yaml_field& in, const model::vnf_class& out) {
+  const auto bypass = in.find("bypass");
+  if (!bypass || out.bypass == model::bypass_mode::never)
+    return;
+  const auto refuse = [&](bool is_so, const std::string& what) {
+    if (is_so)
+      bypass->error("a class with " + what + " has no sessions, which 'bypass' needs", "remove one of the two");
+  };
+  refuse(out.sessions == false, "'sessions: false'");
+  refuse(!out.stateful, "'stateful: false'");
+  refuse(out.mode == model::vnf_mode::mirror, "'mode: mirror'");
+  refuse(!out.transfer.take.empty(), "'transfer'");
 }
 
 /// Keys that depend on how the function stands in a chain.
@@ -364,6 +381,12 @@ const syntax<model::vnf_class>& vnf_class_keys() {
                "With " + drivers_that(&traits::has_conntrack, "`") +
                    ": whether its conntrack entries are [carried to other instances](sessions.md).",
                if_absent("true with `netns` if it is stateful, has no `transfer`, and no process runs")},
+              {"bypass", &self::bypass,
+               choice<model::bypass_mode>({{"never", model::bypass_mode::never},
+                                           {"marked", model::bypass_mode::marked},
+                                           {"established", model::bypass_mode::established}}),
+               "Which connections [skip an instance](bypass.md): none, those with bit 31 of the conntrack mark, or all "
+               "that are established."},
               {"sides", &self::has_sides, boolean(),
                "Whether it takes `in` for the inside; if not, services may cross it in opposite senses."},
               {"whole_frames", &self::whole_frames, optional_of(boolean()),
@@ -380,6 +403,7 @@ const syntax<model::vnf_class>& vnf_class_keys() {
                              "give each tenant its own class, or set it if the VNF keeps VLANs apart");
             check_driver(in, out);
             check_mode(in, out);
+            check_bypass(in, out);
           });
   return all;
 }
@@ -459,7 +483,7 @@ std::vector<policy_key> policy_keys() {
       {{"load_weight", &self::load_weight, price, "The cost of a full instance."}, {combined}},
       {{"locality_weight", &self::locality_weight, price, "The cost of a hop to another edge."}, {combined}},
       {{"weights", &self::weights, weights(), "Shares by instance; others have 1."}, {weighted}},
-      {{"file", file, "A [Lua script](scripts.md), from the folder of this file."}, {script}},
+      {{"file", file, "A [Lua script](policies.md#scripts-in-lua), from the folder of this file."}, {script}},
       {{"source_name", script_name, "What messages call the script in `source`."}, {script}},
       {{"source", source, "The script's text, instead of `file`."}, {script}},
       {{"reuse", reuse, "Similar flows take the chain of the first."}},
@@ -901,6 +925,8 @@ const syntax<written_service>& service_keys() {
            choice<model::inbound>({{"drop", model::inbound::drop}, {"chain", model::inbound::chain}}),
            "Whether [connections from outside](subscribers.md#connections-from-outside) are dropped, or cross the "
            "chain backwards."},
+          {"bypass", &self::allows_bypass, boolean(),
+           "Whether its connections may [skip the functions](bypass.md) that grant it."},
           {"affinity",
            &self::affinity,
            choice<model::affinity>(

@@ -78,7 +78,7 @@ TEST_CASE("what is wrong with a policy is said where it is, with what would mend
       {"{name: script, file: other/a.lua}", "lab.yaml:21:34: error: script 'other/a.lua' is not among the request's "
                                             "'files'\n  help: a relative path starts in the folder of this file"},
       {"{name: script, source: 'x = = 1'}", "lab.yaml:21:36: error: script:1: unexpected symbol near '='\n  help: "
-                                            "docs/scripts.md says what a script may use"},
+                                            "docs/policies.md says what a script may use"},
       {"locality\n    decide: central\n    on_store_loss: pass",
        "lab.yaml:22:13: error: 'decide: central' drops the flows that no MANO decides, so it can't have "
        "'on_store_loss: pass'\n  help: remove one of the two"},

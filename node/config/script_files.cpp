@@ -118,7 +118,7 @@ void load_scripts(const yaml_tree& tree, config_report& report, std::vector<mode
     if (script.source.size() > policy::max_script_bytes)
       report.error(where, "the script " + too_large_script(), "shorten it");
     else if (const auto failure = script.source.empty() ? std::nullopt : policy::check_script(script))
-      report.error(where, failure->message, "docs/scripts.md says what a script may use");
+      report.error(where, failure->message, "docs/policies.md says what a script may use");
   }
 }
 

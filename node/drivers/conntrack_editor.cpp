@@ -199,6 +199,23 @@ std::vector<int> conntrack_editor::create(std::span<const model::connection> ent
   return out;
 }
 
+/// A reset below the highest acknowledgement that it has seen is invalid even to a liberal entry, and 2 GB later half
+/// of all are (nf_conntrack_tcp_packet()).
+void conntrack_editor::make_lenient(std::span<const model::zoned_tuple> tuples) {
+  constexpr nf_ct_tcp_flags lenient{IP_CT_TCP_FLAG_BE_LIBERAL, IP_CT_TCP_FLAG_BE_LIBERAL | IP_CT_TCP_FLAG_MAXACK_SET};
+  const auto write = [&](std::size_t i, std::byte* at) {
+    auto* out = request_about(at, IPCTNL_MSG_CT_NEW, 0, tuples[i]);
+    put_nest(out, CTA_PROTOINFO, [&] {
+      put_nest(out, CTA_PROTOINFO_TCP, [&] {
+        mnl_attr_put(out, CTA_PROTOINFO_TCP_FLAGS_ORIGINAL, sizeof lenient, &lenient);
+        mnl_attr_put(out, CTA_PROTOINFO_TCP_FLAGS_REPLY, sizeof lenient, &lenient);
+      });
+    });
+    return out;
+  };
+  exchange(tuples.size(), write, [](std::size_t, const nlmsghdr*, int) {});
+}
+
 void conntrack_editor::erase(std::span<const model::zoned_tuple> tuples) {
   exchange(
       tuples.size(),

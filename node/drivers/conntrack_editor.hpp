@@ -27,6 +27,8 @@ public:
   /// For each 0 or the errno: EEXIST if one of its tuples is taken, ENOENT if its master is missing. TCP windows can't
   /// be set, so the kernel does not check those of such an entry.
   [[nodiscard]] std::vector<int> create(std::span<const model::connection> entries);
+  /// Has the kernel take any TCP segment of these entries, and any reset.
+  void make_lenient(std::span<const model::zoned_tuple> tuples);
   /// As find() finds them.
   void erase(std::span<const model::zoned_tuple> tuples);
 

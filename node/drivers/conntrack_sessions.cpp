@@ -2,6 +2,7 @@
 
 #include "base/hash.hpp"
 #include "base/os/thread.hpp"
+#include "node/drivers/conntrack_watch.hpp"
 #include "node/drivers/named_namespace.hpp"
 
 #include <algorithm>
@@ -41,11 +42,13 @@ public:
 
   void began(const conntrack_entry& entry) override {
     tracker_.began(entry);
+    watch_.note_changed(entry);
     if (nat_)
       nat_->began(entry);
   }
   void ended(const conntrack_entry& entry) override {
     tracker_.ended(entry);
+    watch_.note_ended(entry);
     reservations_.note_ended(entry);
     if (nat_)
       nat_->ended(entry);
@@ -64,6 +67,7 @@ public:
   }
   void dump_ended() override {
     tracker_.dump_ended();
+    watch_.doubt_all();
     if (nat_)
       nat_->dump_ended();
   }
@@ -71,6 +75,7 @@ public:
   void listen(std::function<void(actors::session_news)> listener) {
     listener_ = std::move(listener);
     reservations_.doubt_all();
+    watch_.clear();
   }
 
   void report_all(bool is_leaving) {
@@ -101,6 +106,10 @@ public:
     for (const auto some : edits.restored | std::views::chunk(session_entries_at_once))
       restore({some.begin(), some.end()}, out);
     reservations_.make_missing();
+    prepare_for_bypass(edits.skipped);
+    watch_.remove(edits.unwatched);
+    watch_.add(edits.watched);
+    watch_.read_some(session_entries_at_once);
     tell();
     return out;
   }
@@ -108,12 +117,16 @@ public:
   /// @return when it has to be called again, if no event comes before.
   [[nodiscard]] std::optional<session_clock::time_point> look() {
     read_some();
+    for (; !to_soften_.empty() && to_soften_.front().first <= session_clock::now(); to_soften_.pop_front())
+      editor_.make_lenient(to_soften_.front().second);
     const bool is_waiting = has_time_to_wait();
     if (!is_waiting)
       tell();
     auto out = nat_ ? std::optional{nat_->look([this] { read_events(); })} : std::nullopt;
     for (const auto& due :
-         {tracker_.next_due(), follower_.next_dump(), is_waiting ? std::optional{next_news_} : std::nullopt})
+         {tracker_.next_due(), follower_.next_dump(), is_waiting ? std::optional{next_news_} : std::nullopt,
+          watch_.has_due() ? std::optional{session_clock::now()} : std::nullopt,
+          to_soften_.empty() ? std::nullopt : std::optional{to_soften_.front().first}})
       if (due && (!out || *due < *out))
         out = due;
     return out;
@@ -140,6 +153,22 @@ private:
     const auto due = tracker_.due(session_entries_at_once);
     for (auto [name, found] : std::views::zip(due, editor_.find(due)))
       tracker_.take(name, std::move(found));
+    watch_.read_some(session_entries_at_once);
+  }
+
+  /// The packets that still cross the function undo half of the leniency, so it is set once more behind them.
+  void prepare_for_bypass(const std::vector<model::zoned_tuple>& entries) {
+    std::vector<model::zoned_tuple> of_tcp;
+    for (const auto& each : entries) {
+      tracker_.note_active(each);
+      if (each.tuple.protocol == ip_protocol::tcp)
+        of_tcp.push_back(each);
+    }
+    if (of_tcp.empty())
+      return;
+    (void)established_timeout();
+    editor_.make_lenient(of_tcp);
+    to_soften_.emplace_back(session_clock::now() + std::chrono::seconds{1}, std::move(of_tcp));
   }
 
   [[nodiscard]] bool has_time_to_wait() const { return session_clock::now() < next_news_; }
@@ -147,7 +176,8 @@ private:
   void tell(bool is_complete = false) {
     auto news = tracker_.take_news();
     news.is_complete = is_complete;
-    if (!listener_ || (news.ended.empty() && news.changed.empty() && !is_complete))
+    news.watched = watch_.take_news();
+    if (!listener_ || (news.ended.empty() && news.changed.empty() && news.watched.empty() && !is_complete))
       return;
     next_news_ = session_clock::now() + session_news_delay;
     listener_(std::move(news));
@@ -187,13 +217,15 @@ private:
     return editor_.create({&entry, 1}).front();
   }
 
-  /// An entry that knows no windows may never see its data acknowledged, so that time-out becomes this one too.
+  /// An entry that knows no windows may never see its data acknowledged, or a retransmission
+  /// end. So the shorter time-outs for those become this one.
   std::chrono::seconds established_timeout() {
     if (!established_timeout_) {
       int seconds = 0;
       (void)edit_namespace(network_namespace_, [&](network_editor& inside) {
         if (std::ifstream{"/proc/sys/net/netfilter/nf_conntrack_tcp_timeout_established"} >> seconds)
-          inside.set_sysctl("netfilter/nf_conntrack_tcp_timeout_unacknowledged", seconds);
+          for (const std::string which : {"unacknowledged", "max_retrans"})
+            inside.set_sysctl("netfilter/nf_conntrack_tcp_timeout_" + which, seconds);
       });
       established_timeout_.emplace(seconds);
     }
@@ -207,6 +239,8 @@ private:
   session_tracker tracker_;
   const std::shared_ptr<nat_function> nat_;
   conntrack_reservations reservations_{editor_};
+  conntrack_watch watch_{editor_};
+  std::deque<std::pair<session_clock::time_point, std::vector<model::zoned_tuple>>> to_soften_;
   std::function<void(actors::session_news)> listener_;
   session_clock::time_point next_news_{};
   std::optional<std::chrono::seconds> established_timeout_;

@@ -95,7 +95,9 @@ TEST_CASE("whatever comes and goes, the edits leave the kernel with what the boo
   const auto seed = GENERATE(range(1U, 21U));
   CAPTURE(seed);
   std::mt19937 random{seed};
-  const auto draw = [&](unsigned first, unsigned count) { return static_cast<std::uint16_t>(first + (random() % count)); };
+  const auto draw = [&](unsigned first, unsigned count) {
+    return static_cast<std::uint16_t>(first + (random() % count));
+  };
   auto books = books_with_pool();
   std::set<set_element> kernel;
   const auto wanted = [&] { return books.elements() | std::ranges::to<std::set>(); };

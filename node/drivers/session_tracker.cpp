@@ -96,6 +96,15 @@ void session_tracker::expect(const model::connection& entry) {
   schedule(made, now_ + std::min<clock::duration>(entry.timeout + 1s, longest_rest));
 }
 
+void session_tracker::note_active(const model::zoned_tuple& original) {
+  const auto known = entries_.find(original);
+  if (known == entries_.end() || known->second.is_reported)
+    return;
+  known->second.timeout_if_active = 0s;
+  if (!known->second.is_young)
+    schedule(*known, now_);
+}
+
 void session_tracker::forget(const model::zoned_tuple& original) {
   if (const auto known = entries_.find(original); known != entries_.end())
     end(known);

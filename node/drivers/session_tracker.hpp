@@ -43,6 +43,8 @@ public:
   void report_all(bool is_leaving);
   /// It is about to be made by netlink, and counts as reported.
   void expect(const model::connection& entry);
+  /// Its packets skip the function, so its time-out does not show them.
+  void note_active(const model::zoned_tuple& original);
   /// It is about to be deleted, or could not be made.
   void forget(const model::zoned_tuple& original);
 

@@ -231,8 +231,9 @@ void vnf_drivers::note_started(const instance_spec& spec, const started_instance
   std::shared_ptr<conntrack_sessions> sessions;
   if (const auto& of = spec.vnf_class;
       has_namespace && model::traits_of_driver(of.driver).has_conntrack && of.stateful &&
-      (of.nat || of.sessions.value_or(of.driver == "netns" && of.mode != model::vnf_mode::mirror &&
-                                      of.transfer.take.empty() && backend_of(spec.name)->is_kernel_alone(spec.name)))) {
+      (of.nat || of.bypass != model::bypass_mode::never ||
+       of.sessions.value_or(of.driver == "netns" && of.mode != model::vnf_mode::mirror && of.transfer.take.empty() &&
+                            backend_of(spec.name)->is_kernel_alone(spec.name)))) {
     if (auto opened =
             conntrack_sessions::open(started.network_namespace, prefixes_, lost_conntrack_events_, of.nat.has_value()))
       sessions = std::move(*opened);

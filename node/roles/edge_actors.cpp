@@ -187,6 +187,8 @@ std::vector<runtime::child_spec> edge_children(edge_surroundings in) {
     settings.flow_capacity = here->config.flow.capacity;
     settings.decision_deadline = here->config.flow.hold_timeout;
     settings.detached_compiler = here->has_threads;
+    settings.transport = here->transport;
+    settings.bypass = here->session_rules.bypass;
     // Each is a row and its cover.
     constexpr std::size_t bytes_of_host = 512;
     settings.most_host_mappings = std::min(room_for(here->config, 2), here->config.store.cache_bytes / bytes_of_host);
@@ -281,7 +283,8 @@ std::vector<runtime::child_spec> edge_children(edge_surroundings in) {
         .lease_ttl = std::clamp<std::chrono::milliseconds>(ttl, 10min, store::limits::longest_ttl),
         .projection = here->config.flow.key,
         .tags = here->kept.tags,
-        .rules = here->session_rules};
+        .rules = here->session_rules,
+        .transport = here->transport};
     return parent.spawn<actors::session_keeper>(settings, here->driver, here->client(), here->directory);
   });
   add(actors::edge_names::vnf_host(name), [here](caf::local_actor& parent, caf::actor supervisor) {

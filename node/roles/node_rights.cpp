@@ -1,5 +1,6 @@
 #include "node/roles/node_rights.hpp"
 
+#include "actors/edge/shared/bypass_messages.hpp"
 #include "actors/edge/vnf/vnf_host.hpp"
 #include "actors/model/catalogue_keys.hpp"
 #include "actors/model/central_decision.hpp"
@@ -142,6 +143,9 @@ bool node_rights::may_send(const std::string& node, std::string_view actor, std:
     return is_among(roles_of(node), role::edge);
   if (kind == actors::mano_kind::provisional_path && actor.starts_with("edge/") && actor.ends_with("/paths"))
     return is_among(roles_of(node), role::edge); // which may write paths anyway
+  if ((kind == actors::bypass_kind::request && actor.starts_with("edge/") && actor.ends_with("/sessions")) ||
+      (kind == actors::bypass_kind::news && actor.starts_with("edge/") && actor.ends_with("/switch")))
+    return is_among(roles_of(node), role::edge); // news count only from the edge that was asked
   // Orders to an edge's actors run commands there. The store's other actors, its clients too, believe what they hear.
   return is_among(roles_of(node), actor.starts_with("edge/") ? role::mano : role::store);
 }

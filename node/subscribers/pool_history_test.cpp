@@ -14,7 +14,8 @@ using namespace glocal::node;
 const ip_address shared_address = parse_ip("198.51.100.0").value();
 
 pool_period version_of_pool(std::uint32_t version, unix_ms since, const char* first, const char* second) {
-  const model::nat_pool pool{{parse_prefix(first).value(), parse_prefix(second).value()}, {ip_prefix::make(shared_address, 32)}, 1000};
+  const model::nat_pool pool{
+      {parse_prefix(first).value(), parse_prefix(second).value()}, {ip_prefix::make(shared_address, 32)}, 1000};
   return {pool, 0, version, since};
 }
 
@@ -22,8 +23,9 @@ const auto first_version = version_of_pool(1, 10'000, "10.0.0.1/32", "10.0.0.2/3
 const auto swapped_version = version_of_pool(2, 20'000, "10.0.0.2/32", "10.0.0.1/32");
 
 std::vector<std::string> users_at(const pool_history& history, unix_ms when) {
-  return users_of_port(history, shared_address, 1024, when) |
-         std::views::transform([](const port_user& each) { return to_string(each.inner) + (each.is_lingering ? " lingers" : ""); }) |
+  return users_of_port(history, shared_address, 1024, when) | std::views::transform([](const port_user& each) {
+           return to_string(each.inner) + (each.is_lingering ? " lingers" : "");
+         }) |
          std::ranges::to<std::vector>();
 }
 

@@ -1,6 +1,7 @@
 #include "node/telemetry/kind_names.hpp"
 
 #include "actors/edge/service/central_link.hpp"
+#include "actors/edge/shared/bypass_messages.hpp"
 #include "actors/edge/vnf/vnf_host.hpp"
 #include "actors/state/resolver_protocol.hpp"
 #include "runtime/transport/frame.hpp"
@@ -44,6 +45,8 @@ std::string kind_name(std::uint16_t kind) {
   case actors::mano_kind::run_command: return "mano.run_command";
   case actors::mano_kind::instances_in_use: return "mano.instances_in_use";
   case actors::mano_kind::lifecycle_reply: return "mano.lifecycle_reply";
+  case actors::bypass_kind::request: return "edge.bypass_request";
+  case actors::bypass_kind::news: return "edge.bypass_news";
   case actors::central_kind::question: return "edge.chain_question";
   case actors::central_kind::answer: return "edge.chain_answer";
   case actors::resolver_kind::request: return "edge.resolver_request";

@@ -127,6 +127,10 @@ void add_edge(exposition& out, const status_sources& node) {
       counted.exact_misses);
   one("glocal_edge_offloaded_packets_total", "counter", "Packets that the kernel or the OpenFlow switch forwarded.",
       counted.offloaded_packets);
+  out.family("glocal_edge_bypassed_bytes_total", "counter",
+             "IP bytes that this edge led past some or all functions of their chain.");
+  out.add({{"functions", "some"}}, counted.bypassed_bytes[0].value());
+  out.add({{"functions", "all"}}, counted.bypassed_bytes[1].value());
   const auto of_switch = node.offload().of_switch;
   out.family("glocal_edge_offload_entries", "gauge", "Entries of flows in the kernel or the OpenFlow switch.");
   out.add({}, of_switch ? of_switch->entries : counted.offloaded_now.value());

@@ -63,7 +63,7 @@ class Day:
         self._first_ports = itertools.count(10_000, PORTS_PER_VISIT)
         self._findings: dict[str, list[str]] = {}
         await_whole(lab)
-        lab["upstream"].start_program("sites", *GOOD).expect("listening")
+        lab["upstream"].start_program("sites", *GOOD, *NEWS).expect("listening")
         lab["delegator"].start_program("delegator", DELEGATOR, DELEGATED).expect("listening")
         self._records = records.Records(lab)
         self._forbid()

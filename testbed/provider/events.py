@@ -8,6 +8,7 @@ from collections.abc import Iterator
 
 from testbed import Failure, eventually
 from testbed.access import DhcpClient, account
+from testbed.provider.bypass import await_bypass, bypassed_share
 from testbed.provider.connection import Connection
 from testbed.provider.day import DEBTOR, KID, NEWS, SAVER, TIMEOUT_S, Day, Event
 from testbed.provider.network import ADULT, GOOD, SUBSCRIBER, birdc
@@ -91,11 +92,20 @@ def block_by_service(day: Day) -> Iterator[None]:
 
 @contextlib.contextmanager
 def block_at_firewalls(day: Day) -> Iterator[None]:
+    """During downloads from it that bypass the firewalls."""
     firewall = day.lab.file.copy().vnf_class("firewall")
     firewall["setup"] += [f"nft insert rule inet firewall forward {ip} daddr {site} drop" for ip, site in zip(("ip", "ip6"), NEWS)]
+    downloads = [Connection(day.lab, source, site=NEWS) for source in SAVER]
+    await_bypass(day.lab, downloads, TIMEOUT_S)
+    day.show("bytes that never went to a datacentre", f"{bypassed_share(day.lab):.0%}")
     day.lab.apply(vnf_classes=[firewall])
+    received = [each.received() for each in downloads]
     with day.forbidding("nothing reaches the newly blocked site", "subscriber", SUBSCRIBER, NEWS):
         yield
+    day.find("the running downloads from it have stopped",
+             [f"{each.name} went on" for each, then in zip(downloads, received) if each.received() > then])
+    for each in downloads:
+        each.end()
     day.lab.glocal("vnf", "rollback", "firewall")
     day.await_open("subscriber", SUBSCRIBER, NEWS)
 

@@ -42,7 +42,7 @@ struct outline {
   family eids;
   int tenant = 0;
   bool has_twins = false, has_three_tuples = false;
-  /// Else no replies come to what has passed (docs/cluster-file.md, "replies").
+  /// Else no replies come to what has passed (docs/descriptors.md, "replies").
   bool has_entries_for_all = true;
 };
 

@@ -1,5 +1,6 @@
 #include "tests/edges/imagined_conntrack.hpp"
 
+#include "actors/model/bypass.hpp"
 #include "dataplane/wire/headers.hpp"
 
 #include <utility>
@@ -20,6 +21,7 @@ const model::connection* imagined_conntrack::see(const model::zoned_tuple& packe
     return nullptr;
   }
   its.used = now_;
+  its.said.status |= as_reply != by_reply_.end() ? 2U : 0U; // IPS_SEEN_REPLY
   its.has_fin.at(as_reply != by_reply_.end() ? 1 : 0) |= (tcp_flags & flag::fin) != 0;
   if (its.has_fin[0] && its.has_fin[1])
     its.is_due |= std::exchange(its.said.state, model::tcp_state::time_wait) != model::tcp_state::time_wait;
@@ -55,6 +57,27 @@ void imagined_conntrack::forget(const model::zoned_tuple& original) {
   by_reply_.erase(gone.mapped().said.reply);
   if (gone.mapped().is_reported)
     ended_.push_back(gone.key());
+  std::erase_if(watched_, [&](const auto& each) {
+    const bool is_its = each.second && each.second->original == gone.key();
+    if (is_its)
+      watched_ends_.push_back({each.first});
+    return is_its;
+  });
+}
+
+const model::connection* imagined_conntrack::entry_of(const five_tuple& tuple) const {
+  for (const auto& its : entries_ | std::views::values)
+    if (its.said.original.tuple == tuple || its.said.reply.tuple == tuple)
+      return &its.said;
+  return nullptr;
+}
+
+void imagined_conntrack::mark(const five_tuple& tuple, bool grants) {
+  if (const auto* found = entry_of(tuple)) {
+    auto& its = entries_.at(found->original);
+    its.said.mark = grants ? model::bypass_mark : 0;
+    its.is_due = true;
+  }
 }
 
 bool imagined_conntrack::run(std::chrono::milliseconds now) {
@@ -89,7 +112,14 @@ bool imagined_conntrack::tell(bool is_complete) {
       news.ended.push_back(original);
     }
   }
-  const bool has_news = is_complete || !news.ended.empty() || !news.changed.empty();
+  news.watched = std::exchange(watched_ends_, {});
+  std::erase_if(watched_, [&](auto& each) {
+    const auto* now = entry_of(each.first.tuple);
+    if (now == nullptr || each.second != *now)
+      news.watched.push_back({each.first, each.second = now != nullptr ? std::optional{*now} : std::nullopt});
+    return now == nullptr;
+  });
+  const bool has_news = is_complete || !news.watched.empty() || !news.ended.empty() || !news.changed.empty();
   if (has_news)
     listener_(std::move(news));
   return has_news;
@@ -113,6 +143,7 @@ void imagined_conntrack::listen(std::function<void(actors::session_news)> listen
     return listener({.has_closed = true});
   listener_ = std::move(listener);
   formerly_reserved_.merge(reserved_);
+  watched_.clear();
 }
 
 void imagined_conntrack::report_all(bool is_leaving) {
@@ -140,6 +171,13 @@ std::vector<bool> imagined_conntrack::carry_out(const actors::session_edits& edi
     formerly_reserved_.clear();
   for (const auto& each : edits.erased)
     forget(each);
+  for (const auto& each : edits.skipped)
+    if (const auto known = entries_.find(each); known != entries_.end())
+      known->second.is_lenient = true;
+  for (const auto& each : edits.unwatched)
+    watched_.erase(each);
+  for (const auto& each : edits.watched)
+    watched_[each].reset();
   std::vector<bool> out;
   for (const auto& each : edits.restored) {
     const auto user = by_reply_.find(each.reply);

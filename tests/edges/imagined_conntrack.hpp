@@ -25,6 +25,12 @@ public:
   /// What a NAT without zones on its outside has made this tuple of.
   [[nodiscard]] std::optional<five_tuple> original_of(const five_tuple& translated) const;
   void forget(const model::zoned_tuple& original);
+  /// Sets or clears the mark that grants bypass, of the entry that has this tuple in either direction.
+  void mark(const five_tuple& tuple, bool grants);
+  /// The entry that has this tuple in either direction, in any zone. Null if there is none.
+  [[nodiscard]] const model::connection* entry_of(const five_tuple& tuple) const;
+  /// Whether the edge has said that its packets are about to skip the function.
+  [[nodiscard]] bool is_lenient(const model::connection& of) const { return entries_.at(of.original).is_lenient; }
   [[nodiscard]] std::size_t size() const noexcept { return entries_.size(); }
   /// It refuses what is restored beyond this many entries.
   std::size_t capacity = SIZE_MAX;
@@ -48,7 +54,7 @@ private:
     std::chrono::milliseconds began{0}, used{0};
     /// By direction.
     std::array<bool, 2> has_fin{};
-    bool is_reported = false, is_due = true;
+    bool is_reported = false, is_due = true, is_lenient = false;
   };
 
   [[nodiscard]] std::vector<bool> carry_out(const actors::session_edits& edits);
@@ -61,6 +67,9 @@ private:
   std::map<model::zoned_tuple, model::zoned_tuple> by_reply_;
   std::set<model::zoned_tuple> reserved_, formerly_reserved_;
   std::vector<model::zoned_tuple> ended_;
+  /// With what was last told of each.
+  std::map<model::zoned_tuple, std::optional<model::connection>> watched_;
+  std::vector<actors::session_news::watched_entry> watched_ends_;
   std::deque<std::function<void()>> jobs_;
   std::function<void(actors::session_news)> listener_;
   bool is_leaving_ = false, is_closed_ = false;

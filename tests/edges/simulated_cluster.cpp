@@ -280,20 +280,22 @@ std::vector<runtime::child_spec> simulated_cluster::children_of(machine& it) {
     add(actors::store_cache_name, [&it, client](caf::local_actor& parent) {
       return parent.spawn<actors::state_cache>(node::cache_settings_of(*it.file, it.transport), client());
     });
-    const node::edge_surroundings here{
-        .config = *it.file,
-        .self = self,
-        .fast_path = *it.edge,
-        .ports = node::edge_ports_of(*it.file, self),
-        .driver = it.functions,
-        .lease = lease_of(self.name),
-        .client = client,
-        .directory = it.transport.directory,
-        .kept = node::edge_memory{it.file->flow.capacity, directory_ / (self.name + ".tags")},
-        .secret_file = directory_ / (self.name + ".secret"),
-        .leases_file = directory_ / (self.name + ".leases"),
-        .has_threads = false,
-        .session_rules = tuned_.sessions};
+    node::edge_surroundings here{.config = *it.file,
+                                 .self = self,
+                                 .fast_path = *it.edge,
+                                 .ports = node::edge_ports_of(*it.file, self),
+                                 .driver = it.functions,
+                                 .lease = lease_of(self.name),
+                                 .client = client,
+                                 .directory = it.transport.directory,
+                                 .kept = node::edge_memory{it.file->flow.capacity, directory_ / (self.name + ".tags")},
+                                 .secret_file = directory_ / (self.name + ".secret"),
+                                 .leases_file = directory_ / (self.name + ".leases"),
+                                 .has_threads = false,
+                                 .session_rules = tuned_.sessions};
+    if (std::ranges::any_of(it.file->vnf_classes,
+                            [](const auto& each) { return each.bypass != model::bypass_mode::never; }))
+      here.transport = it.transport;
     it.offers = here.kept.offers;
     add("edge/" + self.name, [here](caf::local_actor& parent) {
       return parent.spawn<runtime::supervisor>("edge/" + here.self.name, runtime::supervisor_options{},

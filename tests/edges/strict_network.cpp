@@ -13,6 +13,11 @@ namespace {
 
 constexpr std::string_view strict_payload = "of a host";
 
+constexpr std::string_view granting_classes = R"(
+  - {name: quick, setup: ['true'], sessions: true, bypass: established}
+  - {name: picky, setup: ['true'], sessions: true, bypass: marked}
+  - {name: quicknat, setup: ['true'], sessions: true, rewrites: true, per_subscriber: false, bypass: established})";
+
 node::cluster_config strict_file(const std::string& catalogue, std::uint64_t seed) {
   std::string text = fmt::format(R"(cluster: strict
 management: 10.255.0.0/24
@@ -22,11 +27,12 @@ flow: {{capacity: 1024, closed_linger: 1s, idle_timeout: 60s}}
 vnf_classes:
   - {{name: fw, setup: ['true'], sessions: true}}
   - {{name: other, setup: ['true'], sessions: true}}
-  - {{name: nat, setup: ['true'], sessions: true, rewrites: true, per_subscriber: false}}
+  - {{name: nat, setup: ['true'], sessions: true, rewrites: true, per_subscriber: false}}{}
 nodes:
   - {{name: s1, roles: [store, mano], control: '10.255.0.21:7400'}}
 )",
-                                 seed / 2 % 2 == 0 ? "" : ", cache: {entries: 1}");
+                                 seed / 2 % 2 == 0 ? "" : ", cache: {entries: 1}",
+                                 catalogue.contains("quick") || catalogue.contains("picky") ? granting_classes : "");
   for (int number = 0; const std::string edge : {"a", "net", "dc1", "dc2", "dc3"}) {
     text += fmt::format("  - {{name: {0}, roles: [edge], control: '10.255.0.{1}:7400', "
                         "underlay: {{router: core, rloc: 172.16.{1}.2/30, gateway: 172.16.{1}.1}}",
@@ -105,8 +111,8 @@ void strict_network::close(const talk& it) {
   (void)send(it.tuple, it.tenant, true, flag::ack);
 }
 
-bool strict_network::passes(const talk& it, bool from_client) {
-  return send(from_client ? it.tuple : it.outside.reversed(), it.tenant, from_client, dataplane::tcp_flag::ack) ==
+bool strict_network::passes(const talk& it, bool from_client, std::uint8_t flags) {
+  return send(from_client ? it.tuple : it.outside.reversed(), it.tenant, from_client, flags) ==
          (from_client ? it.outside : it.tuple.reversed());
 }
 
@@ -125,6 +131,8 @@ bytes strict_network::cross(const lasting_functions::function& function, bytes f
   const model::zoned_tuple packet{parsed.tuple, is_from_client_ ? parsed.vlan : outer_zone};
   const auto& name = function.instance.name;
   crossed.push_back(name);
+  if (refuses && refuses(function, is_from_client_))
+    return {};
   const auto* entry = function.conntrack->see(packet, parsed.tcp_flags);
   if (entry == nullptr) {
     const bool may_begin = parsed.tuple.protocol != ip_protocol::tcp || parsed.tcp_flags == dataplane::tcp_flag::syn;

@@ -15,7 +15,8 @@ public:
     five_tuple outside{};
   };
 
-  /// @param catalogue `instances` and `services` of the cluster file. The classes are fw, other and nat.
+  /// @param catalogue `instances` and `services` of the cluster file. The classes are fw, other and nat;
+  /// and quick, quicknat and picky, which grant bypass: the last by its mark.
   strict_network(const std::string& catalogue, std::uint64_t seed, actors::session_rules rules);
 
   /// A connection from the next port, or nothing if it is not answered. The seed chooses the IP version.
@@ -23,7 +24,7 @@ public:
   std::optional<talk> open(const five_tuple& tuple, model::tenant_id tenant = 0);
   void close(const talk& it);
   /// Whether a packet arrives within half a second, and under the tuple that its receiver knows.
-  [[nodiscard]] bool passes(const talk& it, bool from_client);
+  [[nodiscard]] bool passes(const talk& it, bool from_client, std::uint8_t flags = dataplane::tcp_flag::ack);
   [[nodiscard]] bool passes_both_ways(const talk& it) { return passes(it, false) && passes(it, true); }
 
   /// The edge is down, and its functions are gone.
@@ -40,6 +41,8 @@ public:
   std::uint16_t public_ports = 1000;
   /// The instances that the latest packet has crossed.
   std::vector<std::string> crossed;
+  /// A rule that comes before those about connections. It is told whether the packet is the client's.
+  std::function<bool(const lasting_functions::function&, bool)> refuses;
 
 private:
   void receive(const std::string& edge, const std::string& attachment, const bytes& frame) override;

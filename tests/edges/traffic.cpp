@@ -311,7 +311,7 @@ void traffic::judge(packet& arrived) {
     std::ranges::reverse(arrived.crossed);
   else if (arrived.is != form::error) // which makes no entry
     it.is_unknown_at_server = it.is_unknown_in_store = false;
-  // docs/cluster-file.md, "Replies": one without an entry and a row passes if the service has no stateful class.
+  // docs/descriptors.md, "Replies": one without an entry and a row passes if the service has no stateful class.
   const bool may_have_passed = !arrived.is_of_client && arrived.crossed.empty() && may_be_stateless(it);
   if (may_have_passed && (arrived.was_unknown_in_store || it.is_unknown_in_store))
     return; // the client's edge still has the flow, which must keep its way

@@ -5,6 +5,7 @@
 // Threading: used only from within the switch agent.
 
 #include "actors/edge/agent/fixed_places.hpp"
+#include "actors/edge/shared/bypass_rules.hpp"
 #include "actors/edge/shared/edge_offers.hpp"
 #include "actors/edge/shared/edge_sets.hpp"
 #include "actors/edge/shared/edge_view.hpp"
@@ -17,6 +18,7 @@
 #include "dataplane/southbound/southbound.hpp"
 #include "dataplane/wire/flow_projection.hpp"
 #include "runtime/actor/directory.hpp"
+#include "runtime/transport/transport.hpp"
 
 #include <caf/event_based_actor.hpp>
 
@@ -49,6 +51,9 @@ struct switch_agent_settings {
   std::size_t flow_capacity = 65'536;
   /// Its rule_compiler has a thread of its own. Else rules are not tuned.
   bool detached_compiler = false;
+  /// To the edges of instances that grant bypass. Without it there is none.
+  runtime::transport transport{};
+  bypass_rules bypass{};
 
   // The node's, which outlive the actor. None is null.
   std::shared_ptr<trace_book> traces = std::make_shared<trace_book>();

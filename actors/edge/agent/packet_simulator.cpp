@@ -108,6 +108,8 @@ void packet_simulator::conclude(const std::shared_ptr<foretelling>& about) {
       about->entries.push_back(foretold(traces_.entry(about->packet.trace, "mappings_looked_up")));
     if (record.step == trace_step::rule)
       about->packet.rule_cookie = record.value;
+    else if (record.step == trace_step::skipped)
+      about->packet.tuple = record.tuple;
     else if (record.step == trace_step::path_step)
       path = &record;
     else if (record.step == trace_step::eid_route)
@@ -261,7 +263,7 @@ void packet_simulator::locate_and_walk(const std::shared_ptr<foretelling>& about
 
 /// From hop to hop, as the instances are placed now.
 void packet_simulator::walk(foretelling& about, model::service_path path, direction way, std::size_t position) {
-  std::erase_if(path.instances, [](const auto& name) { return !model::is_instance(name); });
+  path.instances = path.hops();
   auto node = context_.settings.node;
   const auto count = path.instances.size();
   for (auto k = position; k < count; ++k) {

@@ -263,9 +263,11 @@ void path_programmer::follow_arms(const std::string& name, const arm_ports& arms
   follow_instance(name);
 }
 
-void path_programmer::follow_rewriting(const std::set<std::string>& classes) {
-  if (std::exchange(rewriting_, classes) == classes)
+void path_programmer::follow_classes(const std::set<std::string>& rewriting, const bypass_terms& bypass) {
+  if (rewriting_ == rewriting && bypass_ == bypass)
     return;
+  rewriting_ = rewriting;
+  bypass_ = bypass;
   for (const auto& [id, path] : programmed_)
     stale_paths_.insert(id);
   context_.refresh_soon();
@@ -366,7 +368,7 @@ bool path_programmer::program(const model::service_path& path) {
     if (found != room::now)
       return false;
   }
-  auto compiled = compile_path(path, view_.instances(), vlans_.arms(), context_.settings.node, rewriting_);
+  auto compiled = compile_path(path, view_.instances(), vlans_.arms(), context_.settings.node, rewriting_, bypass_);
   if (!compiled)
     return false;
   vlans_.rest(path.id, path.names());

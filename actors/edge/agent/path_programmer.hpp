@@ -58,8 +58,9 @@ public:
   void follow_instance(const std::string& name);
   /// The instance has got these arms here.
   void follow_arms(const std::string& name, const arm_ports& arms);
-  /// @param classes all that rewrite packets.
-  void follow_rewriting(const std::set<std::string>& classes);
+  /// @param rewriting all classes that rewrite packets.
+  void follow_classes(const std::set<std::string>& rewriting, const bypass_terms& bypass);
+  [[nodiscard]] const bypass_terms& bypass() const noexcept { return bypass_; }
   /// Sends the switch what the follow_ calls have changed, and goes on with what waits.
   void refresh();
   /// Paths that still lead to this arm drop there: the next function, of whatever class, gets the same ports.
@@ -149,6 +150,7 @@ private:
   std::set<std::string> put_off_;
   /// Classes that rewrite.
   std::set<std::string> rewriting_;
+  bypass_terms bypass_;
   bool looks_for_idle_ = false, has_said_full_ = false;
   /// By try_uncounted_paths().
   model::path_id last_tried_ = 0;

@@ -80,6 +80,12 @@ caf::behavior switch_agent::make_behavior() {
         corrector_.flush();
         routes_.tick();
         paths_.tick();
+        shortcuts_.tick();
+        shortcuts_.flush();
+      },
+      [this](runtime::wire_cast_atom, const std::string& edge, const runtime::wire_message& message) {
+        shortcuts_.take(edge, message);
+        shortcuts_.flush();
       },
       [this](modules_due_atom) { modules_.look(); },
       [this](const module_ready& news) { modules_.follow(news, caf::actor_cast<caf::actor>(current_sender())); },
@@ -91,7 +97,7 @@ caf::behavior switch_agent::make_behavior() {
       [this](const program_flows& answers) {
         for (const auto& path : answers.paths)
           if (answers.replaces_paths ? view_.replace(path) : view_.add(path))
-            paths_.follow_path(path.id);
+            follow_path(path.id);
         for (const auto& order : answers.installs)
           paths_.install(order);
         for (const auto& order : answers.refusals)
@@ -185,6 +191,7 @@ void switch_agent::handle(std::span<const event> events) {
   std::map<std::uint64_t, flows_to_take> rematched;
   std::vector<packet_in> to_look_up;
   flows_translated translated;
+  bool has_shortcuts = false;
   const auto hand_over = [&](auto& batches) {
     for (auto& [cookie, batch] : batches)
       this->hand_over(cookie, std::move(batch));
@@ -235,6 +242,11 @@ void switch_agent::handle(std::span<const event> events) {
       vlans_.follow_barrier(*passed);
       continue;
     }
+    if (const auto* wanted = std::get_if<shortcut_wanted>(&event)) {
+      shortcuts_.take(*wanted);
+      has_shortcuts = true;
+      continue;
+    }
     if (usage_.take(event))
       continue;
     const auto& packet = std::get<packet_in>(event);
@@ -277,6 +289,8 @@ void switch_agent::handle(std::span<const event> events) {
   hand_over(to_decide);
   eraser_.flush();
   usage_.flush();
+  if (has_shortcuts)
+    shortcuts_.flush();
   lookup_.look_up(std::move(to_look_up));
   if (!translated.items.empty())
     tell_of_translations(std::move(translated));
@@ -414,17 +428,23 @@ void switch_agent::subscribe() {
   state_.subscribe(topic::held(store::table::paths), [this](const state_event& event) {
     const auto id = model::keys::parse_path(event.entry.key);
     if (view_.follow_paths(event) && id)
-      paths_.follow_path(*id);
+      follow_path(*id);
     wants_flows_ |= id && unclaimed_paths_.erase(*id) > 0;
     ask_for_flows();
   });
   state_.hold(topic::instances_at(settings_.node));
 }
 
+void switch_agent::follow_path(model::path_id id) {
+  paths_.follow_path(id);
+  shortcuts_.follow_path(id);
+}
+
 void switch_agent::bind(const bind_services& bindings) {
   rules_.bind(bindings.services, bindings.rewriting, bindings.nats);
   traces_.name_services(bindings.services);
-  paths_.follow_rewriting(bindings.rewriting);
+  paths_.follow_classes(bindings.rewriting, bindings.bypass);
+  shortcuts_.flush();
   modules_.follow_services(bindings.are_modules_on_demand);
   wants_flows_ |= bindings.are_modules_on_demand && !has_listed_flows_;
   ask_for_flows();
@@ -464,6 +484,7 @@ void switch_agent::refresh() {
   routes_.limit_visitors();
   corrector_.flush();
   paths_.refresh();
+  shortcuts_.flush();
   if (routes_.is_live() && rules_.has_rules())
     settings_.offers->set(&edge_standing::is_ready, true);
 }
@@ -479,6 +500,7 @@ runtime::state_entries switch_agent::state_summary() const {
           {"flows_looked_up", lookup_.looked_up()},
           {"flows_found", lookup_.found()},
           {"inbound_flows", lookup_.inbound()},
+          {"shortcuts", shortcuts_.size()},
           {"unclaimed", unclaimed_},
           {"commands", commands_.submitted()},
           {"commands_dropped", commands_.dropped()},

@@ -12,6 +12,7 @@
 //   row_corrector     rows that no longer fit this edge      trace_recorder    packet traces
 //   module_table      service modules, and what waits        host_cache        host mappings that are pulled on demand
 //   packet_simulator  what would become of a packet          usage_relay       flow records, and counts for listings
+//   shortcut_keeper   connections that skip functions
 //
 // State: all of it is rebuilt after a restart, from subscriptions and from what the controller and the VNF host say
 // again; the switch keeps forwarding meanwhile.
@@ -25,6 +26,7 @@
 #include "actors/edge/agent/port_manager.hpp"
 #include "actors/edge/agent/route_programmer.hpp"
 #include "actors/edge/agent/rule_programmer.hpp"
+#include "actors/edge/agent/shortcut_keeper.hpp"
 #include "actors/edge/agent/usage_relay.hpp"
 #include "actors/edge/shared/flow_eraser.hpp"
 #include "actors/edge/shared/messages.hpp"
@@ -73,6 +75,7 @@ private:
   [[nodiscard]] const service_binding* binding_on(model::path_id path) const;
 
   void subscribe();
+  void follow_path(model::path_id id);
   void bind(const bind_services& bindings);
   caf::result<void> open(const open_instance& instance);
   void close(const close_instance& instance);
@@ -114,6 +117,7 @@ private:
                       [this](std::uint64_t cookie, packet_in_batch batch) { hand_over(cookie, std::move(batch)); }};
   packet_simulator simulator_{common_, commands_, rules_, modules_, view_, routes_, traces_};
   usage_relay usage_{common_, commands_, view_};
+  shortcut_keeper shortcuts_{common_, commands_, view_, vlans_, routes_, paths_.bypass()};
   /// For flows that end while their service has no module. One that has come since sees to its rows (left_rows.hpp).
   flow_eraser eraser_{*this, store_, settings_.node, {.answers_for = [this](const std::string& service) {
                         return !directory_->find(edge_names::service_module(settings_.node, service));

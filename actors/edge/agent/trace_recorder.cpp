@@ -23,6 +23,10 @@ trace_recorder::trace_recorder(const agent_context& context, command_queue& comm
     : context_{context}, commands_{commands}, paths_{paths} {
   names_.node = context.settings.node;
   names_.sets = context.settings.sets;
+  names_.hops_of = [&paths](model::path_id id) {
+    const auto* path = paths.path(id);
+    return path != nullptr ? path->hops() : std::vector<std::string>{};
+  };
   for (const auto& port : context.settings.ports)
     name_port(port);
 }

@@ -5,6 +5,12 @@
 #include "dataplane/classify/text/rule_text.hpp"
 #include "dataplane/wire/headers.hpp"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <ranges>
+
 namespace glocal::actors {
 
 using namespace dataplane;
@@ -25,6 +31,7 @@ const char* name_of(trace_step step) noexcept {
   case trace_step::held: return "held";
   case trace_step::released: return "released";
   case trace_step::passed: return "passed";
+  case trace_step::skipped: return "bypass";
   case trace_step::path_step: return "path_step";
   case trace_step::eid_route: return "eid_route";
   case trace_step::encapsulated: return "encapsulated";
@@ -224,6 +231,16 @@ trace_entry describe(const trace_record& record, const switch_names& names) {
     break;
   case trace_step::released:
   case trace_step::passed: fields.add("held_us", static_cast<double>(record.value) / 1e3); break;
+  case trace_step::skipped: {
+    auto hops = names.hops_of ? names.hops_of(record.spi) : std::vector<std::string>{};
+    if (record.reverse)
+      std::ranges::reverse(hops);
+    fields.add("path", model::keys::path(record.spi));
+    fields.add("granted_by",
+               fmt::to_string(fmt::join(hops | std::views::drop(record.si) | std::views::take(record.hops), ", ")));
+    fields.add("leaves_as", to_string(record.tuple));
+    break;
+  }
   case trace_step::path_step:
     fields.add("path", model::keys::path(record.spi));
     fields.number("position", record.si);

@@ -18,6 +18,8 @@ struct switch_names {
   std::vector<service_binding> services;
   /// May be null.
   std::shared_ptr<const edge_sets> sets{};
+  /// As service_path::hops(); empty of a path that is not known. May be null.
+  std::function<std::vector<std::string>(model::path_id)> hops_of{};
 };
 
 /// Not for session_ended and probe_ended, which are of no packet.

@@ -42,6 +42,8 @@ bool usage_relay::take(const dataplane::event& event) {
       records_.paths.try_emplace(usage->path, *path);
   } else if (usage->listing == listing_ && !questions_.empty()) {
     answer_.items.push_back(*usage);
+    if (const auto* path = (usage->skipped[0] | usage->skipped[1]) != 0 ? paths_.path(usage->path) : nullptr)
+      answer_.paths.try_emplace(usage->path, *path);
     if (answer_.items.size() == usage_of_flows::most_items) // the rest of a full table would take seconds
       end_listing();
   }

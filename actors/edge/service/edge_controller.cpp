@@ -5,6 +5,7 @@
 #include "actors/edge/shared/set_rules.hpp"
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
+#include "actors/model/recipe.hpp"
 #include "base/hash.hpp"
 #include "base/log.hpp"
 #include "runtime/actor/atoms.hpp"
@@ -353,6 +354,14 @@ void edge_controller::reconcile() {
       rewriting.insert(name);
   changed |= std::exchange(rewriting_, rewriting) != rewriting;
   changed |= std::exchange(nats_, nats) != nats;
+  bypass_terms terms;
+  for (const auto& [name, vnf_class] : classes)
+    if (vnf_class.bypass != model::bypass_mode::never)
+      terms.recipes.emplace(name, model::recipe_of(vnf_class));
+  for (const auto& [name, service] : state_.catalogue().services)
+    if (service.allows_bypass && !terms.recipes.empty())
+      terms.services.insert(name);
+  changed |= std::exchange(bypass_, terms) != terms;
   if (changed)
     bind();
 }
@@ -407,7 +416,7 @@ void edge_controller::stop_module(const std::string& name) {
 void edge_controller::bind() {
   if (!is_reconciled_) // "no services" would let everything pass
     return;
-  bind_services message{{}, rewriting_, are_modules_on_demand_, nats_};
+  bind_services message{{}, rewriting_, are_modules_on_demand_, nats_, bypass_};
   for (const auto& [name, binding] : bound_)
     message.services.push_back(binding);
   if (const auto agent = directory_->find(edge_names::switch_agent(settings_.node)))

@@ -153,6 +153,7 @@ private:
   /// Classes that rewrite, as the agent is told.
   std::set<std::string> rewriting_;
   std::vector<nat_class> nats_;
+  bypass_terms bypass_;
   /// By service, of those that have any: its paths and their tenants.
   std::map<std::string, std::map<model::path_id, model::tenant_id>> paths_;
   std::map<model::path_id, std::string> service_of_;

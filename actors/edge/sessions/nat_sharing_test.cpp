@@ -47,7 +47,8 @@ struct shared_row {
     }
     who.row = row;
     who.version = version;
-    std::erase_if(who.seen.released, [&](const auto& each) { return row.groups[each.first] != who.seen.self.instance; });
+    std::erase_if(who.seen.released,
+                  [&](const auto& each) { return row.groups[each.first] != who.seen.self.instance; });
   }
 };
 

@@ -3,7 +3,9 @@
 
 #include "actors/edge/sessions/session_rules.hpp"
 #include "actors/edge/shared/path_tags.hpp"
+#include "actors/model/bypass.hpp"
 #include "dataplane/wire/flow_projection.hpp"
+#include "runtime/transport/transport.hpp"
 #include "store/api/store.hpp"
 #include "store/protocol/codec.hpp"
 
@@ -25,6 +27,8 @@ struct session_keeper_settings {
   /// The switch agent's. Not null.
   std::shared_ptr<path_tags> tags = std::make_shared<path_tags>();
   session_rules rules{};
+  /// To the edges that use grants of bypass. Without it there are none.
+  runtime::transport transport{};
 };
 
 struct session_counts {
@@ -48,6 +52,8 @@ struct session_context {
   std::function<void()> look_soon, look_later;
   /// The store has said that the lease is not there.
   std::function<void()> grant_lease;
+  /// To the switch agent of that edge.
+  std::function<void(const std::string&, const model::bypass_news&)> tell_edge;
 };
 
 /// Makes callbacks do nothing once their owner, which has this as a member, is gone.

@@ -1,5 +1,6 @@
 #include "actors/edge/sessions/session_holder.hpp"
 
+#include "actors/model/recipe.hpp"
 #include "base/events.hpp"
 #include "base/log.hpp"
 
@@ -36,8 +37,10 @@ void session_holder::take(const session_news& news) {
     writer_.after_storing(std::move(after_reports_.front()));
     after_reports_.pop_front();
   }
+  granter_.take(news.watched);
   if (news.has_closed)
     close();
+  granter_.flush();
   writer_.look();
   if (news.has_closed || !std::ranges::includes(owner_.paths | std::views::keys, writer_.paths() | std::views::keys))
     context_.look_later();
@@ -45,6 +48,7 @@ void session_holder::take(const session_news& news) {
 
 void session_holder::close() {
   closed_at_ = closed_at_.value_or(context_.now());
+  granter_.follow(nullptr, {});
   start_.reset();
   takeovers_.clear();
   reserver_.reset();
@@ -58,6 +62,7 @@ void session_holder::look(const holder_view& view) {
   owner_.paths.clear();
   for (const auto& [id, known] : view.paths)
     owner_.paths.emplace(id, known->path.tenant);
+  look_at_bypass(view);
   if (!closed_at_ && (!is_restored_ || start_))
     look_at_start(view);
   if (reserver_)
@@ -149,6 +154,20 @@ void session_holder::look_at_handovers(const holder_view& view) {
   std::erase_if(takeovers_, [](const auto& each) { return each.second.is_over(); });
 }
 
+/// An instance that its class has outdated grants nothing: the new rules may refuse what it has accepted.
+void session_holder::look_at_bypass(const holder_view& view) {
+  const auto* of = view.vnf_class;
+  owner_.grants_by_mark = of != nullptr && of->bypass == model::bypass_mode::marked;
+  const bool grants = !closed_at_ && of != nullptr && of->bypass != model::bypass_mode::never && view.row != nullptr &&
+                      view.row->phase != model::instance_phase::starting && view.row->recipe == model::recipe_of(*of);
+  std::set<model::path_id> crossing;
+  for (const auto& [id, known] : view.paths)
+    if (grants && std::ranges::contains(known->path.instances, owner_.instance.name))
+      crossing.insert(crossing.end(), id);
+  granter_.follow(grants ? of : nullptr, std::move(crossing));
+  granter_.flush();
+}
+
 void session_holder::look_at_leaving(const holder_view& view) {
   if (view.row == nullptr || view.row->takes_flows() || view.row->phase == model::instance_phase::starting) {
     leaving_since_.reset();
@@ -168,7 +187,9 @@ void session_holder::look_at_leaving(const holder_view& view) {
         departure_ = departure::stored;
     });
   }
-  if (departure_ == departure::stored && !view.paths.empty() && context_.now() >= next_telling_) {
+  // `vnf apply` waits for the handover, and so for the end of the former version's grants.
+  if (departure_ == departure::stored && !view.paths.empty() && context_.now() >= next_telling_ &&
+      !granter_.awaits_confirmation()) {
     next_telling_ = context_.now() + between_tellings;
     tell_.sessions_stored();
   }

@@ -8,6 +8,7 @@
 //
 // Threading: used only from within the session keeper.
 
+#include "actors/edge/sessions/bypass_granter.hpp"
 #include "actors/edge/sessions/path_takeover.hpp"
 #include "actors/edge/sessions/tuple_reserver.hpp"
 
@@ -48,6 +49,7 @@ public:
   [[nodiscard]] const session_owner& owner() const noexcept { return owner_; }
   [[nodiscard]] session_writer& writer() noexcept { return writer_; }
   [[nodiscard]] const session_writer& writer() const noexcept { return writer_; }
+  [[nodiscard]] auto& granter(this auto& self) noexcept { return self.granter_; }
   [[nodiscard]] bool is_restored() const noexcept { return is_restored_; }
   [[nodiscard]] std::size_t reservations() const noexcept { return reserver_ ? reserver_->size() : 0; }
   [[nodiscard]] bool is_closed() const noexcept { return closed_at_.has_value(); }
@@ -61,6 +63,7 @@ private:
   void close();
   void look_at_start(const holder_view& view);
   void look_at_handovers(const holder_view& view);
+  void look_at_bypass(const holder_view& view);
   void look_at_leaving(const holder_view& view);
   void look_at_strays(const holder_view& view);
   void let_go(const std::set<model::path_id>& paths);
@@ -72,6 +75,7 @@ private:
   session_owner owner_;
   const listener tell_;
   session_writer writer_{context_, owner_};
+  bypass_granter granter_{context_, owner_, writer_};
   std::optional<tuple_reserver> reserver_;
   /// Of its own name, until the rows that it has found are written anew or erased.
   std::optional<session_import> start_;

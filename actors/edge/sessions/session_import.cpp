@@ -187,6 +187,8 @@ void session_import::restore(const std::vector<rows_by_key::value_type*>& rows) 
       count_lost();
       continue;
     }
+    if (owner_.grants_by_mark && context_.settings.rules.bypass.clears_mark)
+      session.entry.mark &= ~model::bypass_mark;
     const bool is_new = !std::exchange(row->second.restored_as, session.entry.original);
     edits.restored.push_back(session.entry);
     sessions.emplace_back(std::move(session), is_new);

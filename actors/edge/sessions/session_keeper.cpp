@@ -40,7 +40,13 @@ session_context session_keeper::make_context() {
               },
           .look_soon = [this] { look_soon(); },
           .look_later = [this] { look_later(); },
-          .grant_lease = [this] { keep_lease(true); }};
+          .grant_lease = [this] { keep_lease(true); },
+          .tell_edge =
+              [this](const std::string& edge, const model::bypass_news& news) {
+                if (settings_.transport.out)
+                  runtime::cast(this, settings_.transport, {edge, edge_names::switch_agent(edge)},
+                                runtime::make_message(bypass_kind::news, model::encode(news)));
+              }};
 }
 
 template <class Message>
@@ -57,6 +63,10 @@ caf::behavior session_keeper::make_behavior() {
       [this](const keep_sessions& order) { keep(order.instance); },
       [](const session_errand& errand) { errand.run(); },
       [this](const edges_unreachable& news) { unreachable_ = news.edges; },
+      [this](runtime::wire_cast_atom, const std::string& edge, const runtime::wire_message& message) {
+        take_request(edge, message);
+      },
+      [this](const packets_forwarded& news) { take(news); },
       [this](const lease_regained&) { keep_lease(false); },
       [this](runtime::wake_atom) {
         looks_soon_ = false;
@@ -74,6 +84,8 @@ caf::behavior session_keeper::make_behavior() {
       [this](runtime::sweep_atom) {
         delayed_send(this, between_session_renewals, runtime::sweep_atom_v);
         keep_lease(false);
+        for (auto& its : instances_ | std::views::values)
+          its.holder->granter().sweep();
       },
   }
       .or_else(state_.handler())
@@ -178,6 +190,26 @@ void session_keeper::look_at_nat(held_instance& its, holder_view& view) {
   }
 }
 
+void session_keeper::take_request(const std::string& edge, const runtime::wire_message& message) {
+  const auto request =
+      message.kind == bypass_kind::request ? model::decode<model::bypass_request>(message.text()) : std::nullopt;
+  if (!request)
+    return note_error("edge " + edge + " has sent a request for bypass that can't be read");
+  const auto its = instances_.find(request->instance);
+  if (its == instances_.end())
+    return context_.tell_edge(edge, {request->instance, request->lease});
+  its->second.holder->granter().take(edge, *request);
+  its->second.holder->granter().flush();
+}
+
+void session_keeper::take(const packets_forwarded& news) {
+  for (const auto& [instance, path, tuple] : news.items)
+    if (const auto its = instances_.find(instance); its != instances_.end())
+      its->second.holder->granter().note_forwarded(path, tuple);
+  for (auto& its : instances_ | std::views::values)
+    its.holder->granter().flush();
+}
+
 /// Behind what is in the mailbox already: a snapshot's many events make one look.
 void session_keeper::look_soon() {
   if (!std::exchange(looks_soon_, true))
@@ -213,17 +245,19 @@ void session_keeper::keep_lease(bool is_lost) {
 }
 
 runtime::state_entries session_keeper::state_summary() const {
-  std::size_t sessions = 0, waiting = 0, reserved = 0;
+  std::size_t sessions = 0, waiting = 0, reserved = 0, grants = 0;
   for (const auto& its : instances_ | std::views::values) {
     for (const auto count : its.holder->writer().paths() | std::views::values)
       sessions += count;
     waiting += its.holder->writer().waiting();
     reserved += its.holder->reservations();
+    grants += its.holder->granter().grants();
   }
   return {{"instances", instances_.size()},
           {"sessions", sessions},
           {"waiting", waiting},
           {"reserved", reserved},
+          {"bypass_grants", grants},
           {"restored", counts_.restored},
           {"lost", counts_.lost},
           {"store_failures", counts_.store_failures}};

@@ -7,6 +7,7 @@
 
 #include "actors/edge/sessions/nat_holder.hpp"
 #include "actors/edge/sessions/session_holder.hpp"
+#include "actors/edge/shared/bypass_messages.hpp"
 #include "actors/edge/shared/session_messages.hpp"
 #include "actors/edge/shared/vnf_driver.hpp"
 #include "actors/state/state_client.hpp"
@@ -51,6 +52,8 @@ private:
   void follow_path(const std::string& instance, const state_event& event);
   void look();
   void look_at_nat(held_instance& its, holder_view& view);
+  void take_request(const std::string& edge, const runtime::wire_message& message);
+  void take(const packets_forwarded& news);
   void look_soon();
   void look_later();
   void keep_lease(bool is_lost);

@@ -2,6 +2,8 @@
 // The rules by which carrying sessions opens nothing. All hold in the product. The simulation removes one at a time,
 // and must notice (tests/edges/sessions_test.cpp).
 
+#include "actors/edge/shared/bypass_rules.hpp"
+
 namespace glocal::actors {
 
 struct session_rules {
@@ -17,6 +19,7 @@ struct session_rules {
   bool lets_go = true;
   /// A NAT keeps clear of the tuples that others hold for it.
   bool reserves_tuples = true;
+  bypass_rules bypass{};
 };
 
 } // namespace glocal::actors

@@ -24,6 +24,8 @@ struct session_owner {
   std::shared_ptr<session_table> table;
   /// Of the paths that cross it, or are about to.
   std::map<model::path_id, model::tenant_id> paths{};
+  /// Its class says `bypass: marked`.
+  bool grants_by_mark = false;
 };
 
 class session_writer {
@@ -47,6 +49,11 @@ public:
   void after_storing(std::function<void()> then);
   /// How many sessions each path has.
   [[nodiscard]] const std::map<model::path_id, std::size_t>& paths() const noexcept { return paths_; }
+  /// Whether the entry with this original tuple has come from another function.
+  [[nodiscard]] bool is_restored(const model::zoned_tuple& original) const {
+    const auto known = entries_.find(original);
+    return known != entries_.end() && known->second.is_restored;
+  }
   [[nodiscard]] std::size_t waiting() const noexcept { return unfound_.size() + rows_.waiting(); }
   /// It does nothing once this is gone.
   [[nodiscard]] auto guarded(auto callback) const { return guard_(std::move(callback)); }

@@ -27,11 +27,10 @@ bool arm_ports::admit(model::path_id path, std::uint64_t cooled) {
   return true;
 }
 
-expected<path_program, unresolved_instance> compile_path(const model::service_path& path,
-                                                         const std::map<std::string, model::vnf_instance>& instances,
-                                                         const std::map<std::string, arm_ports>& local,
-                                                         const std::string& node,
-                                                         const std::set<std::string>& rewriting) {
+expected<path_program, unresolved_instance>
+compile_path(const model::service_path& path, const std::map<std::string, model::vnf_instance>& instances,
+             const std::map<std::string, arm_ports>& local, const std::string& node,
+             const std::set<std::string>& rewriting, const bypass_terms& bypass) {
   path_program program{path.id, {}, path.tenant};
   for (const auto& name : path.instances) {
     if (program.chain_length() == max_path_hops && name != model::not_crossed) // no service has such a chain
@@ -61,6 +60,8 @@ expected<path_program, unresolved_instance> compile_path(const model::service_pa
       hop.rloc = where->second.rloc;
       program.rewrites_elsewhere |= rewriting.contains(where->second.vnf_class);
     }
+    if (bypass.allow(path.service, where->second))
+      program.skippable |= static_cast<std::uint16_t>(1U << program.hops.size());
     program.hops.push_back(hop);
   }
   return program;

@@ -4,6 +4,7 @@
 //
 // Pure functions over values; the switch agent keeps the values current from its watches and submits the results.
 
+#include "actors/edge/shared/bypass_terms.hpp"
 #include "actors/edge/shared/service_rules.hpp"
 #include "actors/model/model.hpp"
 #include "dataplane/southbound/path_program.hpp"
@@ -56,6 +57,6 @@ struct unresolved_instance {
 [[nodiscard]] expected<dataplane::path_program, unresolved_instance>
 compile_path(const model::service_path& path, const std::map<std::string, model::vnf_instance>& instances,
              const std::map<std::string, arm_ports>& local, const std::string& node,
-             const std::set<std::string>& rewriting = {});
+             const std::set<std::string>& rewriting = {}, const bypass_terms& bypass = {});
 
 } // namespace glocal::actors

@@ -2,6 +2,7 @@
 // What the actors of one edge say to each other, and how they are named. Local to the process: nothing here crosses a
 // node. Actors find each other by name in the node's directory at each send, so a restarted one is found again.
 
+#include "actors/edge/shared/bypass_terms.hpp"
 #include "actors/edge/shared/edge_view.hpp"
 #include "actors/edge/shared/nat_class.hpp"
 #include "actors/edge/shared/trace_book.hpp"
@@ -134,6 +135,7 @@ struct bind_services {
   /// Modules run only while they have flows.
   bool are_modules_on_demand = false;
   std::vector<nat_class> nats{};
+  bypass_terms bypass{};
 };
 
 /// Switch agent → edge controller: something waits for the module of this service; or the module has been idle, and is

@@ -54,6 +54,8 @@ struct usage_of_flows {
   /// The limit of `GET /flows/usage` (docs/api.md).
   static constexpr std::size_t most_items = 250'000;
   std::vector<dataplane::flow_usage> items;
+  /// Those on which an item skips functions.
+  std::map<model::path_id, model::service_path> paths{};
 };
 
 } // namespace glocal::actors

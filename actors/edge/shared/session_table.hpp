@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <vector>
 
 namespace glocal::actors {
@@ -21,6 +22,14 @@ struct session_news {
   bool is_complete = false;
   /// The function is being stopped. Nothing follows, and its entries have not ended by that.
   bool has_closed = false;
+
+  struct watched_entry {
+    /// As session_edits::watched has it.
+    model::zoned_tuple tuple;
+    /// Nothing: there is none, or no more. Then the tuple is not watched any longer.
+    std::optional<model::connection> entry{};
+  };
+  std::vector<watched_entry> watched{};
 };
 
 struct session_edits {
@@ -32,6 +41,12 @@ struct session_edits {
   std::vector<model::zoned_tuple> reserved{}, released{};
   /// Releases what was reserved before the last listen(), and not since.
   bool releases_former = false;
+  /// Original tuples of entries whose packets are about to skip the function. It checks their TCP windows no more, and
+  /// they are worth storing.
+  std::vector<model::zoned_tuple> skipped{};
+  /// Tuples of either direction. The entry of each, in that zone or else in zone 0, is told at once and after each
+  /// change; and no longer. listen() ends all watches.
+  std::vector<model::zoned_tuple> watched{}, unwatched{};
 };
 
 class nat_table;

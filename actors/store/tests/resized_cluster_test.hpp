@@ -17,7 +17,7 @@ struct store_size {
   int first = 1;
 };
 
-/// With rows in it, and what an operator does by docs/operations.md.
+/// With rows in it, and what an operator does by docs/store.md.
 struct resized_cluster : steered_cluster {
   static constexpr int most_nodes = 7;
 

@@ -13,7 +13,7 @@
 
 enum {
   /// Rises with every change of this file: a process takes over only maps that it can read.
-  tc_layout = 3,
+  tc_layout = 4,
   tc_ways = 4,
   /// Paths share these by their ids; the first is for traffic of no service.
   tc_guards = 4096,
@@ -56,6 +56,10 @@ struct tc_action {
   __u8 outer_bytes;
   __u8 decrements_ttl;
   __u16 mtu;
+  /// Unless it is 0, the packet gets these two, which are as of the key.
+  __u32 translates;
+  __u32 ports;
+  __u32 addresses[8];
 } __attribute__((aligned(8)));
 
 struct tc_entry {
@@ -66,6 +70,9 @@ struct tc_entry {
   __u64 stamp, epoch;
   union tc_key key;
   struct tc_action action;
+  /// And until then, CLOCK_MONOTONIC.
+  __u64 until_ns;
+  __u64 unused_before[2];
   /// The program's to write, in a cache line of their own.
   __u64 packets, ip_bytes, policed;
   /// As offload_action::meters.

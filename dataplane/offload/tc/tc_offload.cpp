@@ -11,7 +11,7 @@
 namespace glocal::dataplane {
 namespace {
 
-static_assert(sizeof(tc_entry) == 320 && sizeof(tc_key) == sizeof(tc_key::of));
+static_assert(sizeof(tc_entry) == 384 && sizeof(tc_key) == sizeof(tc_key::of));
 static_assert(tc_outer_bytes_v4 == offload_outer_bytes_v4 && tc_outer_bytes_v6 == offload_outer_bytes_v6);
 
 /// No entry has it.
@@ -25,6 +25,13 @@ std::atomic_ref<Word> shared(Word& word) noexcept {
 
 std::uint32_t guard_of(std::optional<std::uint32_t> path) noexcept {
   return path ? 1 + *path / 2 % (tc_guards - 1) : 0; // ids are even
+}
+
+void write_ends(const five_tuple& tuple, __u32* addresses, __u32& ports) noexcept {
+  const std::size_t address_bytes = tuple.source.bits() / 8U;
+  ports = __builtin_bswap32(std::uint32_t{tuple.source_port} << 16 | tuple.destination_port);
+  std::memcpy(addresses, tuple.source.octets.data(), address_bytes);
+  std::memcpy(addresses + address_bytes / 4, tuple.destination.octets.data(), address_bytes);
 }
 
 std::uint64_t monotonic_now_ns() noexcept {
@@ -96,15 +103,12 @@ tc_key tc_offload::key_of(const offload_match& match) const noexcept {
   tc_key key{};
   const auto by = links_[match.port].load();
   const auto& tuple = match.tuple;
-  const std::size_t address_bytes = tuple.source.bits() / 8U;
   key.of.ifindex = by.ifindex;
   std::ranges::copy(by.tags_with(match.path_vlan), key.of.tags);
   std::ranges::copy(match.station.octets, key.of.station);
   key.of.ip_version = tuple.source.is_v4() ? 4 : 6;
   key.of.protocol = tuple.protocol;
-  key.of.ports = __builtin_bswap32(std::uint32_t{tuple.source_port} << 16 | tuple.destination_port);
-  std::memcpy(key.of.addresses, tuple.source.octets.data(), address_bytes);
-  std::memcpy(key.of.addresses + address_bytes / 4, tuple.destination.octets.data(), address_bytes);
+  write_ends(tuple, key.of.addresses, key.of.ports);
   key.of.outer_bytes = bytes_of(match.outer);
   if (match.outer) {
     const auto* shim = match.outer->data() + key.of.outer_bytes - tc_shim_bytes;
@@ -126,6 +130,10 @@ tc_action tc_offload::action_of(const offload_action& action) const noexcept {
   out.outer_bytes = bytes_of(action.outer);
   if (action.outer)
     std::memcpy(out.outer, action.outer->data(), sizeof out.outer);
+  if (action.translated) {
+    out.translates = 1;
+    write_ends(*action.translated, out.addresses, out.ports);
+  }
   return out;
 }
 
@@ -161,18 +169,26 @@ std::optional<offload::handle> tc_offload::put(const offload_entry& wanted) noex
   const auto guard = guard_of(wanted.path);
   const auto stamp = shared(control_.guards[guard]).load(), epoch = shared(control_.current.epoch).load();
   if (entry.hash == hash && shared(entry.epoch) == epoch && entry.guard == guard && entry.stamp == stamp &&
-      std::memcmp(&entry.action, &action, sizeof action) == 0 && std::ranges::equal(entry.meters, wanted.action.meters))
+      std::memcmp(&entry.action, &action, sizeof action) == 0 &&
+      std::ranges::equal(entry.meters, wanted.action.meters)) {
+    extend(*slot, wanted.action.until_ns);
     return slot;
+  }
   shared(entry.version) |= 1; // it is odd already where a process died while it wrote
   entry.key = key;
   entry.action = action;
   std::ranges::copy(wanted.action.meters, entry.meters);
+  extend(*slot, wanted.action.until_ns);
   entry.guard = guard;
   entry.stamp = stamp;
   entry.hash = hash;
   shared(entry.epoch) = epoch;
   ++shared(entry.version);
   return slot;
+}
+
+void tc_offload::extend(handle entry, std::uint64_t until_ns) noexcept {
+  shared(entries_[entry].until_ns) = until_ns != 0 ? until_ns : UINT64_MAX;
 }
 
 bool tc_offload::stop(handle entry) noexcept {

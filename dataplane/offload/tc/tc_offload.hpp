@@ -59,6 +59,7 @@ public:
   [[nodiscard]] bool serves(port_id port) const noexcept override { return links_[port].load().ifindex != 0; }
   [[nodiscard]] std::optional<handle> put(const offload_entry& entry) noexcept override;
   [[nodiscard]] bool stop(handle entry) noexcept override;
+  void extend(handle entry, std::uint64_t until_ns) noexcept override;
   void release(handle entry) noexcept override { taken_[entry] = 0; }
   [[nodiscard]] offload_counts read(handle entry) const noexcept override;
   void revoke(std::optional<std::uint32_t> path) noexcept override;

@@ -264,7 +264,7 @@ static __always_inline int read_frame(struct __sk_buff* skb, struct frame* out) 
 static __always_inline int holds(struct tc_control* state, struct tc_entry* entry) {
   const __u64 epoch = READ_ONCE(entry->epoch), now_ns = bpf_ktime_get_coarse_ns();
   struct tc_lease* lease = epoch == READ_ONCE(state->inherited.epoch) ? &state->inherited : &state->current;
-  return epoch == READ_ONCE(lease->epoch) && now_ns < READ_ONCE(lease->until_ns) &&
+  return epoch == READ_ONCE(lease->epoch) && now_ns < READ_ONCE(lease->until_ns) && now_ns < READ_ONCE(entry->until_ns) &&
          READ_ONCE(entry->stamp) == READ_ONCE(state->guards[READ_ONCE(entry->guard) & (tc_guards - 1)]);
 }
 
@@ -482,6 +482,25 @@ static __always_inline long write_outer_headers(struct __sk_buff* skb, struct fr
   return bpf_skb_store_bytes(skb, ETH_HLEN, outer, tc_outer_bytes_v4, BPF_F_RECOMPUTE_CSUM);
 }
 
+/// The helper knows whether the checksum is finished, or left to a device.
+static __always_inline long translate(struct __sk_buff* skb, struct frame* in) {
+  const struct tc_action* action = &in->action;
+  const int is_v6 = in->key.of.ip_version == 6, is_tcp = in->key.of.protocol == IPPROTO_TCP;
+  const __u32 at = ETH_HLEN + action->outer_bytes, l4 = at + (is_v6 ? sizeof(struct ipv6) : sizeof(struct ipv4));
+  const __u32 field = l4 + (is_tcp ? offsetof(union l4, tcp.checksum) : offsetof(union l4, udp.checksum));
+  const __u64 of_word = sizeof(__u32) | (is_tcp ? 0 : BPF_F_MARK_MANGLED_0);
+  long failed = bpf_l4_csum_replace(skb, field, in->key.of.ports, action->ports, of_word);
+  failed |= bpf_skb_store_bytes(skb, l4, &action->ports, sizeof action->ports, 0);
+  for (int i = 0; i < 8 && (is_v6 || i < 2); ++i)
+    failed |= bpf_l4_csum_replace(skb, field, in->key.of.addresses[i], action->addresses[i], of_word | BPF_F_PSEUDO_HDR);
+  if (is_v6)
+    return failed | bpf_skb_store_bytes(skb, at + offsetof(struct ipv6, addresses), action->addresses,
+                                        sizeof action->addresses, BPF_F_RECOMPUTE_CSUM);
+  __builtin_memcpy(in->ip.v4.addresses, action->addresses, sizeof in->ip.v4.addresses);
+  set_checksum(&in->ip.v4);
+  return failed | bpf_skb_store_bytes(skb, at, &in->ip.v4, sizeof(struct ipv4), BPF_F_RECOMPUTE_CSUM);
+}
+
 static __always_inline long write_headers(struct __sk_buff* skb, struct frame* in) {
   struct tc_action* action = &in->action;
   const __u8 ttl = in->ttl - action->decrements_ttl;
@@ -496,6 +515,8 @@ static __always_inline long write_headers(struct __sk_buff* skb, struct frame* i
     }
     failed |= bpf_skb_store_bytes(skb, ETH_HLEN + action->outer_bytes, &in->ip, sizeof(struct ipv4), BPF_F_RECOMPUTE_CSUM);
   }
+  if (action->translates)
+    failed |= translate(skb, in);
   const int leaves_as_v6 = action->outer_bytes != 0 ? action->outer_bytes == tc_outer_bytes_v6 : is_v6;
   struct ethhdr link = {.h_proto = bpf_htons(leaves_as_v6 ? ETH_P_IPV6 : ETH_P_IP)};
   __builtin_memcpy(&link, action->macs, sizeof action->macs);

@@ -140,6 +140,8 @@ expected<void, submit_error> lcore_group::submit(command&& order) {
   }
   if (const auto* removal = std::get_if<remove_flow>(&order))
     return to(spread_.owner_of(removal->tuple.source, removal->tuple.destination));
+  if (const auto* shortcut = std::get_if<set_shortcut>(&order))
+    return to(spread_.owner_of(shortcut->tuple.source, shortcut->tuple.destination));
   if (const auto* flow = std::get_if<disown_flow>(&order))
     return to(spread_.owner_of(flow->forward.source, flow->forward.destination));
   if (const auto* question = std::get_if<probe>(&order)) {

@@ -190,7 +190,11 @@ void edge_switch::execute(command& order) noexcept {
     void operator()(stop_trace&) const noexcept { self.context_.trace.end(trace_end::stopped); }
     void operator()(set_capture& it) const noexcept { self.context_.capture.execute(it, self.tables_); }
     void operator()(list_usage& it) const noexcept { self.meter_.execute(it); }
-    void operator()(probe& it) const noexcept { simulate(it, self.context_, self.tables_, self.flows_, self.tunnels_); }
+    void operator()(probe& it) const noexcept {
+      simulate(it, self.context_, self.tables_, self.flows_, self.tunnels_, self.bypass_);
+    }
+    void operator()(set_shortcut& it) const noexcept { self.bypass_.execute(it); }
+    void operator()(lease_shortcuts& it) const noexcept { self.bypass_.execute(it); }
   };
   std::visit(to_its_stage{*this}, order);
 }

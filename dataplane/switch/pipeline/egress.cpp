@@ -45,6 +45,14 @@ void egress::forward(arrival& in, const forwarding_query& query) noexcept {
   }
 }
 
+bool egress::fits(const arrival& in, const forwarding_query& query) noexcept {
+  const auto action = resolve(tables_, query);
+  if (action.what != forwarding_action::kind::tunnel)
+    return action.port != no_port && in.parsed.ip_total_length <= tables_.ports().v4(action.port).mtu;
+  const auto* way = tunnels_.find_or_make(*action.rloc, format_of(action.header), tables_.ports());
+  return way != nullptr && in.parsed.ip_total_length <= room_for_inner(way->through, action.header);
+}
+
 /// For a fragment of a host or a site that is about to enter `path`, or, if that is null, to pass all services.
 bool egress::let_fragment_in(const arrival& in, const path_program* path) noexcept {
   std::uint64_t treatment = 0;

@@ -27,6 +27,8 @@ public:
     forward(in, {.where = in.where, .route = route, .counts_as_matched = in.counts_as_matched});
   }
 
+  /// Whether forward() would find a way that takes it whole.
+  [[nodiscard]] bool fits(const arrival& in, const forwarding_query& query) noexcept;
   /// Whether forward() would pass it on to another master of its link, which counts it.
   [[nodiscard]] bool leaves_to_twin(const arrival& in, const forwarding_query& query) noexcept {
     return splits_.detour(in, query).has_value();

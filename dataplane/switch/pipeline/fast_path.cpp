@@ -1,6 +1,7 @@
 #include "dataplane/switch/pipeline/fast_path.hpp"
 
 #include "dataplane/southbound/tag_mac.hpp"
+#include "dataplane/wire/translation.hpp"
 #include "dataplane/wire/vlan_tag.hpp"
 
 namespace glocal::dataplane {
@@ -76,10 +77,40 @@ template <class Ip, class Send>
   return true;
 }
 
+/// The same with the counting, for a plain packet on a path whose functions may be skipped.
+template <class Ip, class Send>
+[[gnu::noinline]] bool fast_path::send_or_skip(Ip ip, const packet& frame, std::uint32_t flow,
+                                               const forwarding_query& query, const Send& send) noexcept {
+  const auto ip_bytes = ip.ip_bytes();
+  const auto came_by = frame.in_port;
+  const auto way = bypass_.find(flow, query, came_by);
+  if (way) {
+    const auto tuple = tuple_of(ip);
+    const auto meters = plans_.is_on() ? plans_.meters_of(way->query, way->ends(tuple)) : meter_pair{};
+    if (!plans_.has_room(meters))
+      return false;
+    auto* header = frame.data + (ip.header() - frame.data);
+    if (way->translates)
+      translate(header, way->leaves_as);
+    if (!send(way->query)) {
+      translate(header, tuple);
+      return false;
+    }
+    plans_.charge(meters, ip_bytes);
+    bypass_.count(flow, query, *way, ip_bytes);
+  } else if (send_within_plans(ip, query, send))
+    cache_.count_on_path({flow, query.step}, query.where, ip_bytes);
+  else
+    return false;
+  bypass_.note(flow, query, came_by, way.has_value());
+  return true;
+}
+
 /// Has `send(query)` forward a packet whose entry is current, and counts it.
 template <class Ip, class Send>
-[[gnu::always_inline]] inline bool fast_path::follow_entry(Ip ip, place where, port_id rewriter_arm,
-                                                           flow_table::entry entry, const Send& send) noexcept {
+[[gnu::always_inline]] inline bool fast_path::follow_entry(Ip ip, const packet& frame, place where,
+                                                           port_id rewriter_arm, flow_table::entry entry,
+                                                           const Send& send) noexcept {
   auto& flow = flows_[entry.flow];
   const auto step = entry.step;
   if (flow.eid_generation != tables_.eid_generation()) [[unlikely]]
@@ -97,9 +128,12 @@ template <class Ip, class Send>
   // Before it is sent, which may give its buffer away. To note a packet twice does no harm.
   if (rewriter_arms::is_to_note(rewriter_arm, query))
     rewriters_.note(rewriter_arm, entry.flow, query, tuple_of(ip), tcp_flags);
-  if (!send_within_plans(ip, query, send))
+  if (bypass::concerns(query) && bypass::is_plain(ip.protocol(), tcp_flags)) {
+    if (!send_or_skip(ip, frame, entry.flow, query, send))
+      return false;
+  } else if (!send_within_plans(ip, query, send))
     return false;
-  if (path != nullptr)
+  else if (path != nullptr)
     cache_.count_on_path(entry, where, ip_bytes);
   cache_.lifetimes().touch(entry.flow, ip_bytes, tcp_flags, step.way);
   return true;
@@ -107,13 +141,13 @@ template <class Ip, class Send>
 
 [[gnu::noinline, gnu::flatten]] bool fast_path::forward_hit(const simple_arrival& in,
                                                             flow_table::entry entry) noexcept {
-  return follow_entry(in.ip, in.port.where, no_port, entry,
+  return follow_entry(in.ip, in.frame, in.port.where, no_port, entry,
                       [&](const forwarding_query& query) { return send(in, query); });
 }
 
 [[gnu::noinline, gnu::flatten]] bool fast_path::forward_hit(const fast_packet& in, flow_table::entry entry) noexcept {
   return with_ip_of(in, [&](auto ip) {
-    return follow_entry(ip, in.where, in.rewriter_arm, entry,
+    return follow_entry(ip, *in.frame, in.where, in.rewriter_arm, entry,
                         [&](const forwarding_query& query) { return send(in, ip, query); });
   });
 }

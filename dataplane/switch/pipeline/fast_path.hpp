@@ -7,6 +7,7 @@
 // Threading: one thread, the lcore.
 
 #include "dataplane/switch/pipeline/burst_reader.hpp"
+#include "dataplane/switch/pipeline/bypass.hpp"
 #include "dataplane/switch/pipeline/flow_ender.hpp"
 #include "dataplane/switch/pipeline/plan_policer.hpp"
 
@@ -16,9 +17,10 @@ class fast_path {
 public:
   fast_path(switch_context& context, const forwarding_tables& tables, flow_cache& flows, tunnel_table& tunnels,
             link_layer& link, rewriter_arms& rewriters, const burst_reader& reader, const flow_ender& ender,
-            const plan_policer& plans)
+            const plan_policer& plans, bypass& shortcuts)
       : context_{context}, tables_{tables}, ports_{tables.ports()}, cache_{flows}, flows_{flows.table()},
-        tunnels_{tunnels}, link_{link}, rewriters_{rewriters}, reader_{reader}, ender_{ender}, plans_{plans} {}
+        tunnels_{tunnels}, link_{link}, rewriters_{rewriters}, reader_{reader}, ender_{ender}, plans_{plans},
+        bypass_{shortcuts} {}
 
   /// Forwards the packets from number `from` on, as far as it can. @return the first that it can't, or their count.
   [[nodiscard]] std::size_t forward(const burst& packets, std::size_t from) noexcept {
@@ -61,7 +63,10 @@ private:
   // What returns false has done nothing to the packet.
   [[nodiscard]] std::size_t forward_some(const burst& packets, std::size_t from) noexcept;
   template <class Ip, class Send>
-  [[nodiscard]] bool follow_entry(Ip ip, place where, port_id rewriter_arm, flow_table::entry entry,
+  [[nodiscard]] bool follow_entry(Ip ip, const packet& frame, place where, port_id rewriter_arm,
+                                  flow_table::entry entry, const Send& send) noexcept;
+  template <class Ip, class Send>
+  [[nodiscard]] bool send_or_skip(Ip ip, const packet& frame, std::uint32_t flow, const forwarding_query& query,
                                   const Send& send) noexcept;
   template <class Ip, class Send>
   [[nodiscard]] bool send_within_plans(Ip ip, const forwarding_query& query, const Send& send) noexcept;
@@ -103,6 +108,7 @@ private:
   const burst_reader& reader_;
   const flow_ender& ender_;
   const plan_policer& plans_;
+  bypass& bypass_;
   shared_way way_;
 };
 

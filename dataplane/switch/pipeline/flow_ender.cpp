@@ -58,6 +58,7 @@ void flow_ender::end(std::uint32_t index) noexcept {
 
   if (identity.owner && cache_.lifetimes().tell_of_end(index, removal::commanded))
     flows_.disown(index);
+  flows_.end_shortcuts(index);
   flows_.offloaded().remove_flow(index);
   ending.tcp_state = flow::ended;
   ending.last_used_ns = context_.now_ns;

@@ -17,6 +17,7 @@ flow_lifetimes::flow_lifetimes(switch_context& context, const forwarding_tables&
 void flow_lifetimes::follow_connection(std::uint32_t index, std::uint8_t tcp_flags, direction way) noexcept {
   if (context_.config.projection == flow_projection::three_tuple) // other connections of the flow go on
     return;
+  flows_.end_shortcuts(index);
   flows_.offloaded().follow_connection(index);
   auto& used = flows_[index];
   const bool was_closed = used.is_closed();

@@ -1,5 +1,6 @@
 #include "dataplane/switch/pipeline/flow_meter.hpp"
 
+#include "dataplane/switch/pipeline/bypass.hpp"
 #include <algorithm>
 
 namespace glocal::dataplane {
@@ -84,7 +85,8 @@ void flow_meter::list_some() noexcept {
     flows_.offloaded().collect_flow(to_list_);
     auto item = usage_of(flows_, to_list_);
     item.listing = listing_;
-    if (item.counts != flow_counts{})
+    item.skipped = bypass_.skipped_by(to_list_);
+    if (item.counts != flow_counts{} || (item.skipped[0] | item.skipped[1]) != 0)
       (void)agent.emit(item);
   }
   const bool is_over = to_list_ == last_listed_ && agent.emit(usage_listed{listing_});

@@ -31,9 +31,12 @@ namespace glocal::dataplane {
 /// counted.
 void record_end(switch_context& context, flow_table& flows, std::uint32_t index, removal why) noexcept;
 
+class bypass;
+
 class flow_meter {
 public:
-  flow_meter(switch_context& context, flow_table& flows) : context_{context}, flows_{flows} {}
+  flow_meter(switch_context& context, flow_table& flows, const bypass& shortcuts)
+      : context_{context}, flows_{flows}, bypass_{shortcuts} {}
 
   void execute(const list_usage& order) noexcept;
   /// A bounded part of what is due.
@@ -50,6 +53,7 @@ private:
 
   switch_context& context_;
   flow_table& flows_;
+  const bypass& bypass_;
   /// Flows below it are still to be looked at in this round; when the next of them are.
   std::uint32_t to_record_ = 0;
   std::uint64_t record_at_ns_ = 0;

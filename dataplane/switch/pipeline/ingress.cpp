@@ -1,6 +1,7 @@
 #include "dataplane/switch/pipeline/ingress.hpp"
 
 #include "dataplane/overlay/underlay_error.hpp"
+#include "dataplane/switch/pipeline/bypass.hpp"
 #include "dataplane/wire/simple_packet.hpp"
 
 namespace glocal::dataplane {
@@ -208,7 +209,8 @@ bool ingress::pass_on_underlay_error(const port_config& port, arrival& in) noexc
   const auto about = unquote(in.frame, in.parsed);
   const auto is_ours = [&] { // traffic of no service may have no entries to tell it by
     return flows_.table().find_connection(about->header.instance_id, context_.flow_of(in.parsed)) != none ||
-           (!context_.config.entries_by_eid && !about->header.is_on_path());
+           (!context_.config.entries_by_eid && !about->header.is_on_path()) ||
+           bypass::concerns(step_of(tables_, about->header)); // nor has a tuple that this edge has translated
   };
   constexpr std::uint32_t least_mtu = 576; // of `underlay.mtu`, too
   if (!about || (tables_.is_edge(said->rloc) && tables_.refuses_secret(about->header.secret)) || !is_ours() ||

@@ -48,6 +48,13 @@ struct validity {
     return order.tenant <= max_tenant && is_path_id(order.path) && order.idle_timeout.count() >= 0;
   }
   bool operator()(const refuse&) const noexcept { return true; }
+  bool operator()(const set_shortcut& order) const noexcept {
+    const auto family = order.tuple.source.family;
+    return order.tenant <= max_tenant && (order.skips == 0 || (order.leaves_as.protocol == order.tuple.protocol &&
+                                                               order.leaves_as.source.family == family &&
+                                                               order.leaves_as.destination.family == family));
+  }
+  bool operator()(const lease_shortcuts&) const noexcept { return true; }
   bool operator()(const remove_flow& order) const noexcept { return order.tenant <= max_tenant; }
   bool operator()(const end_flows& order) const noexcept { return order.which != nullptr; }
   bool operator()(const disown_flow& order) const noexcept { return order.tenant <= max_tenant; }

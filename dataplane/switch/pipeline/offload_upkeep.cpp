@@ -17,7 +17,7 @@ bool is_one_of(const command& order) noexcept {
 
 void offload_upkeep::prepare_for(const command& order) noexcept {
   if (back_end_ == nullptr || is_one_of<refuse, disown_flow, list_flows, list_paths, barrier, send_check, probe,
-                                        stop_trace, list_usage, set_meters>(order))
+                                        stop_trace, list_usage, set_meters, set_shortcut, lease_shortcuts>(order))
     return;
   const bool may_review = back_end_->traits().is_immediate;
   if (const auto* changed = std::get_if<set_path>(&order))
@@ -117,12 +117,25 @@ void offload_upkeep::visit(std::uint32_t index) noexcept {
   // A capture may have learnt of the flow from a NAT.
   if ((is_fresh && offloaded_.awaits_action(index) && !redirect(index, *step)) || is_over(*step, silence_ns) ||
       !has_its_neighbour(step->out) || context_.capture.wants_flow(tenant, tuple) ||
-      context_.trace.wants_flow(tenant, tuple) || !review(index, *step))
+      context_.trace.wants_flow(tenant, tuple) || !review(index, *step) || !follows_shortcut(index, *step))
     return offloaded_.remove(index);
   if (silence_ns > to_ns(collect_interval) || !cache_.is_fresh(step->flow))
     return;
-  if (const auto query = maker_.query_of(*step); rewriter_arms::is_to_note(step->in.rewriter_arm, query))
+  const auto query = maker_.query_of(*step);
+  if (rewriter_arms::is_to_note(step->in.rewriter_arm, query))
     rewriters_.note(step->in.rewriter_arm, step->flow, query, tuple, tcp_flag::ack);
+  if (bypass::concerns(query))
+    bypass_.note(step->flow, query, step->in.port, step->out.skips != 0);
+}
+
+/// Whether the entry skips what the lcore would. It then lasts for as long as that is sure.
+bool offload_upkeep::follows_shortcut(std::uint32_t index, const offloaded_step& step) noexcept {
+  if (!cache_.is_fresh(step.flow))
+    return step.out.skips == 0;
+  const auto way = maker_.shortcut_of(step);
+  if (way)
+    offloaded_.extend(index, way->until_ns);
+  return (way ? way->skips : 0) == step.out.skips;
 }
 
 /// Of the flow in the step's direction, as it is projected.

@@ -28,9 +28,9 @@ public:
   static constexpr std::uint32_t most_stopped_singly = 256;
 
   offload_upkeep(switch_context& context, const forwarding_tables& tables, flow_cache& flows, link_layer& link,
-                 rewriter_arms& rewriters, offloader& maker)
+                 rewriter_arms& rewriters, offloader& maker, bypass& shortcuts)
       : context_{context}, back_end_{context.config.offloads_to}, tables_{tables}, cache_{flows},
-        offloaded_{flows.table().offloaded()}, link_{link}, rewriters_{rewriters}, maker_{maker} {}
+        offloaded_{flows.table().offloaded()}, link_{link}, rewriters_{rewriters}, maker_{maker}, bypass_{shortcuts} {}
 
   /// Before `order` is executed.
   void prepare_for(const command& order) noexcept;
@@ -54,6 +54,7 @@ private:
   [[nodiscard]] bool is_over(const offloaded_step& step, std::uint64_t silence_ns) const noexcept;
   [[nodiscard]] bool has_its_neighbour(const offloaded_exit& out) noexcept;
   [[nodiscard]] bool review(std::uint32_t index, const offloaded_step& step) noexcept;
+  [[nodiscard]] bool follows_shortcut(std::uint32_t index, const offloaded_step& step) noexcept;
   [[nodiscard]] bool leaves_as_before(const offloaded_step& step) noexcept;
   [[nodiscard]] bool still_passes(const offloaded_step& step) const noexcept;
   [[nodiscard]] bool redirect(std::uint32_t index, offloaded_step step) noexcept;
@@ -66,6 +67,7 @@ private:
   link_layer& link_;
   rewriter_arms& rewriters_;
   offloader& maker_;
+  bypass& bypass_;
   bool needs_review_ = false;
   /// Entries that are still to be visited in this round, of how many; and the last that was. A round that begins
   /// anew goes on from there, so that all have their turn however often that happens.

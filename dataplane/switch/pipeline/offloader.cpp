@@ -128,6 +128,12 @@ void offloader::put(const sighting& seen, flow_table::entry entry) noexcept {
   const auto action = finish(step, match.tuple);
   if (!action)
     return;
+  if (step.out.tally != none && step.out.tally != step.flow) {
+    auto& feeder = cache_.table().shortcuts().feeder_of(step.out.tally);
+    if (feeder != none && feeder != step.flow)
+      offloaded_.remove_flow(feeder);
+    feeder = step.flow;
+  }
   if (offloaded_.is_empty())
     back_end_->renew(context_.now_ns + to_ns(lease));
   offloaded_.set_time(context_.now_ns);
@@ -140,17 +146,30 @@ forwarding_query offloader::query_of(const offloaded_step& step) const noexcept 
           step.step, flow.routes[static_cast<std::size_t>(step.step.way)]};
 }
 
-std::optional<offload_action> offloader::finish(offloaded_step& step, const five_tuple& tuple) noexcept {
+std::optional<shortcut_way> offloader::shortcut_of(const offloaded_step& step) const noexcept {
   const auto query = query_of(step);
+  return bypass::concerns(query) ? bypass_.find(step.flow, query, step.in.port) : std::nullopt;
+}
+
+std::optional<offload_action> offloader::finish(offloaded_step& step, const five_tuple& tuple) noexcept {
+  auto query = query_of(step);
+  const auto way = shortcut_of(step);
+  // An entry that is made for the one packet which refreshes would send all that follow it the same way.
+  if (way ? way->translates && !traits_.takes_rewriters
+          : bypass::concerns(query) && bypass_.is_refresh(step.flow, query, step.in.port))
+    return std::nullopt;
+  if (way)
+    query = way->query;
+  const auto& leaves_as = way ? way->leaves_as : tuple;
   const auto wanted = resolve(tables_, query);
   offload_action action;
   auto& out = step.out;
   out = {};
   // From tunnel to tunnel a packet may have to wait: egress::wait_for_agreement().
   const bool has_way = wanted.what == forwarding_action::kind::deliver
-                           ? deliver(wanted, tuple, action, out)
+                           ? deliver(wanted, leaves_as, action, out)
                            : wanted.what == forwarding_action::kind::tunnel && !step.in.decapsulates &&
-                                 encapsulate(wanted, tuple, action, out);
+                                 encapsulate(wanted, leaves_as, action, out);
   if (!has_way || !back_end_->serves(out.port))
     return std::nullopt;
   const auto meters = meters_for(step, tuple);
@@ -165,19 +184,28 @@ std::optional<offload_action> offloader::finish(offloaded_step& step, const five
       return std::nullopt;
     out.next_hop_mac = *neighbour;
   }
-  out.is_metered =
-      query.path != nullptr && is_metered(*query.path, query.where, query.step, cache_.table()[step.flow].routes[1]);
+  if (way) {
+    out.tally = way->tally;
+    out.skips = way->skips;
+    out.skips_all = way->skips_all;
+    action.until_ns = traits_.is_immediate ? way->until_ns : 0;
+    if (way->translates)
+      action.translated = way->leaves_as;
+  } else if (query.path != nullptr &&
+             is_metered(*query.path, query.where, query.step, cache_.table()[step.flow].routes[1]))
+    out.tally = step.flow;
   action.port = out.port;
   action.destination = out.next_hop_mac;
   action.source = tables_.ports().v4(out.port).mac;
   action.decrements_ttl = tables_.ports().v4(step.in.port).kind == port_kind::attachment;
   if (query.hop() != nullptr)
-    action.hop = static_cast<std::uint16_t>(static_cast<unsigned>(step.step.way) << 8 | step.step.position);
+    action.hop = static_cast<std::uint16_t>(static_cast<unsigned>(step.step.way) << 8 | query.step.position);
   return action;
 }
 
 std::optional<meter_pair> offloader::meters_for(const offloaded_step& step, const five_tuple& tuple) const noexcept {
-  const auto out = plans_.meters_of(step.in.where, step.out.port, tuple);
+  const auto way = shortcut_of(step);
+  const auto out = plans_.meters_of(step.in.where, step.out.port, way ? way->ends(tuple) : tuple);
   return traits_.takes_meters || !plan_policer::has_plan(out) ? std::optional{out} : std::nullopt;
 }
 

@@ -7,6 +7,7 @@
 // Threading: one thread, the lcore. Without an offload it does nothing.
 
 #include "dataplane/switch/pipeline/burst.hpp"
+#include "dataplane/switch/pipeline/bypass.hpp"
 #include "dataplane/switch/pipeline/link_layer.hpp"
 #include "dataplane/switch/pipeline/plan_policer.hpp"
 
@@ -27,10 +28,10 @@ public:
   };
 
   offloader(switch_context& context, const forwarding_tables& tables, flow_cache& flows, tunnel_table& tunnels,
-            link_layer& link, const plan_policer& plans)
+            link_layer& link, const plan_policer& plans, const bypass& shortcuts)
       : context_{context}, back_end_{context.config.offloads_to},
         traits_{back_end_ != nullptr ? back_end_->traits() : offload_traits{}}, tables_{tables}, cache_{flows},
-        offloaded_{flows.table().offloaded()}, tunnels_{tunnels}, link_{link}, plans_{plans} {}
+        offloaded_{flows.table().offloaded()}, tunnels_{tunnels}, link_{link}, plans_{plans}, bypass_{shortcuts} {}
 
   /// From the packets that are about to take the fast path.
   /// REQUIRES: the burst is matched, and none of its packets has been forwarded.
@@ -56,6 +57,8 @@ public:
   [[nodiscard]] std::optional<offload_action> finish(offloaded_step& step, const five_tuple& tuple) noexcept;
   /// REQUIRES: as of finish().
   [[nodiscard]] forwarding_query query_of(const offloaded_step& step) const noexcept;
+  /// Nothing unless the step's packets skip functions. REQUIRES: as of finish().
+  [[nodiscard]] std::optional<shortcut_way> shortcut_of(const offloaded_step& step) const noexcept;
   /// The meters of the step's packets; nothing if the offload can't apply them.
   [[nodiscard]] std::optional<meter_pair> meters_for(const offloaded_step& step,
                                                      const five_tuple& tuple) const noexcept;
@@ -82,6 +85,7 @@ private:
   tunnel_table& tunnels_;
   link_layer& link_;
   const plan_policer& plans_;
+  const bypass& bypass_;
 };
 
 } // namespace glocal::dataplane

@@ -15,6 +15,7 @@ struct simulated_packet {
   const forwarding_tables& tables;
   const flow_cache& cache;
   const tunnel_table& tunnels;
+  const bypass& shortcuts;
   arrival in{};
 
   [[nodiscard]] drop_verdict receive() noexcept {
@@ -82,10 +83,17 @@ struct simulated_packet {
       return drop_reason::flow_ended;
     if (flow.has_ended())
       return miss();
-    if (flow.what != flow::kind::pending)
-      return forward(path, entry.step);
-    trace.held(in.frame);
-    return {};
+    if (flow.what == flow::kind::pending) {
+      trace.held(in.frame);
+      return {};
+    }
+    const forwarding_query query{in.where, path, entry.step, tables.route_of(in)};
+    const bool may_skip = bypass::concerns(query) && bypass::is_plain(in.parsed) &&
+                          flow.path_generation == tables.paths()[flow.path_slot].generation;
+    const auto way = may_skip ? shortcuts.find(entry.flow, query, in.frame.in_port) : std::nullopt;
+    if (way)
+      trace.skipped(in.frame, query, way->skips, way->leaves_as);
+    return forward(way ? way->query : query);
   }
 
   [[nodiscard]] drop_verdict miss() noexcept {
@@ -119,7 +127,10 @@ struct simulated_packet {
   }
 
   [[nodiscard]] drop_verdict forward(const path_program* path, path_step step) noexcept {
-    const forwarding_query query{in.where, path, step, tables.route_of(in)};
+    return forward({in.where, path, step, tables.route_of(in)});
+  }
+
+  [[nodiscard]] drop_verdict forward(const forwarding_query& query) noexcept {
     const auto action = resolve(tables, query);
     trace.resolved(in.frame, query);
     if (action.what == forwarding_action::kind::drop)
@@ -140,8 +151,8 @@ struct simulated_packet {
 } // namespace
 
 void simulate(probe& order, switch_context& context, const forwarding_tables& tables, const flow_cache& flows,
-              const tunnel_table& tunnels) noexcept {
-  simulated_packet simulated{context.config, context.trace, tables, flows, tunnels};
+              const tunnel_table& tunnels, const bypass& shortcuts) noexcept {
+  simulated_packet simulated{context.config, context.trace, tables, flows, tunnels, shortcuts};
   auto& frame = simulated.in.frame;
   frame.data = order.frame.data();
   frame.length = static_cast<std::uint32_t>(order.frame.size());

@@ -1,6 +1,7 @@
 #include "dataplane/switch/pipeline/slow_path.hpp"
 
 #include "dataplane/switch/pipeline/miss_decision.hpp"
+#include "dataplane/wire/translation.hpp"
 
 #include <utility>
 
@@ -56,15 +57,39 @@ bool slow_path::follow_entry(arrival& in, flow_table::entry entry) noexcept {
                                  flow.routes[static_cast<std::size_t>(step.way)]};
     if (flow.has_ended()) [[unlikely]]
       return ender_.answer(in, entry.flow, query);
-    if (drops_by_plan(in, query))
+    const bool may_skip = bypass::concerns(query) && bypass::is_plain(in.parsed);
+    if ((may_skip && takes_shortcut(in, entry.flow, query)) || drops_by_plan(in, query))
       return true;
     cache_.lifetimes().touch(entry.flow, in.parsed.ip_total_length, in.parsed.tcp_flags, step.way);
+    if (may_skip)
+      bypass_.note(entry.flow, query, in.frame.in_port, false);
     if (path != nullptr && !egress_.leaves_to_twin(in, query))
       cache_.count_on_path(entry, in.where, in.parsed.ip_total_length);
     rewriters_.note(in, entry.flow, query);
     egress_.forward(in, query);
     offloader_.learn_if_syn(in);
   }
+  return true;
+}
+
+/// What is too long for the shortcut crosses the functions, so that an error about it comes back through them.
+bool slow_path::takes_shortcut(arrival& in, std::uint32_t flow, const forwarding_query& query) noexcept {
+  const auto way = bypass_.find(flow, query, in.frame.in_port);
+  if (!way || !egress_.fits(in, way->query))
+    return false;
+  if (drops_by_plan(in, way->query, way->ends(in.parsed.tuple)))
+    return true;
+  translate(in.frame.data + in.parsed.l3_offset, way->leaves_as);
+  in.parsed.tuple = way->leaves_as;
+  auto counted = *way;
+  if (egress_.leaves_to_twin(in, way->query))
+    counted.tally = none;
+  bypass_.count(flow, query, counted, in.parsed.ip_total_length);
+  bypass_.note(flow, query, in.frame.in_port, true);
+  cache_.lifetimes().touch(flow, in.parsed.ip_total_length, in.parsed.tcp_flags, query.step.way);
+  if (in.frame.is_traced()) [[unlikely]]
+    context_.trace.skipped(in.frame, query, way->skips, way->leaves_as);
+  egress_.forward(in, way->query);
   return true;
 }
 
@@ -120,10 +145,10 @@ bool slow_path::answers_ended_flow(arrival& in) noexcept {
 }
 
 /// Or else charges its subscribers.
-bool slow_path::drops_by_plan(const arrival& in, const forwarding_query& query) noexcept {
+bool slow_path::drops_by_plan(const arrival& in, const forwarding_query& query, const five_tuple& ends) noexcept {
   if (!plans_.is_on()) [[likely]]
     return false;
-  auto meters = plans_.meters_of(query, in.parsed.tuple);
+  auto meters = plans_.meters_of(query, ends);
   if (meters[meter_down] != nullptr && egress_.leaves_to_twin(in, query))
     meters[meter_down] = nullptr;
   if (!plans_.has_room(meters)) {

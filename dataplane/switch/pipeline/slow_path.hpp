@@ -4,6 +4,7 @@
 //
 // It joins the stages that have state, and has only that of hairpins. Threading: one thread, the lcore.
 
+#include "dataplane/switch/pipeline/bypass.hpp"
 #include "dataplane/switch/pipeline/egress.hpp"
 #include "dataplane/switch/pipeline/flow_ender.hpp"
 #include "dataplane/switch/pipeline/offloader.hpp"
@@ -14,9 +15,10 @@ namespace glocal::dataplane {
 class slow_path {
 public:
   slow_path(switch_context& context, forwarding_tables& tables, flow_cache& flows, punt_path& punts, egress& out,
-            rewriter_arms& rewriters, offloader& offloads, flow_ender& ender, const plan_policer& plans)
+            rewriter_arms& rewriters, offloader& offloads, flow_ender& ender, const plan_policer& plans,
+            bypass& shortcuts)
       : context_{context}, tables_{tables}, cache_{flows}, flows_{flows.table()}, punts_{punts}, egress_{out},
-        rewriters_{rewriters}, offloader_{offloads}, ender_{ender}, plans_{plans},
+        rewriters_{rewriters}, offloader_{offloads}, ender_{ender}, plans_{plans}, bypass_{shortcuts},
         hairpins_{std::min(context.config.flows, most_hairpins), context.config.hash_key} {}
 
   /// @param entry what the table has for it. @param answer what the classifier has said of it, if it was asked.
@@ -45,7 +47,11 @@ private:
   void miss(arrival& in, classifier_answer answer = {}) noexcept;
   [[nodiscard]] bool admit(arrival& in, bool is_just_decided) noexcept;
   [[nodiscard]] bool answers_ended_flow(arrival& in) noexcept;
-  [[nodiscard]] bool drops_by_plan(const arrival& in, const forwarding_query& query) noexcept;
+  [[nodiscard]] bool drops_by_plan(const arrival& in, const forwarding_query& query) noexcept {
+    return drops_by_plan(in, query, in.parsed.tuple);
+  }
+  [[nodiscard]] bool drops_by_plan(const arrival& in, const forwarding_query& query, const five_tuple& ends) noexcept;
+  [[nodiscard]] bool takes_shortcut(arrival& in, std::uint32_t flow, const forwarding_query& query) noexcept;
   void join_path(arrival& in) noexcept;
   void forward_hairpin(arrival& in, const path_program& path, path_step step) noexcept;
   void pass(arrival& in, bool with_entry, const std::optional<rule_outcome>& despite) noexcept;
@@ -60,6 +66,7 @@ private:
   offloader& offloader_;
   flow_ender& ender_;
   const plan_policer& plans_;
+  bypass& bypass_;
   hairpin_table hairpins_;
 };
 

@@ -297,6 +297,17 @@ void tracer::resolved(const packet& frame, const forwarding_query& query) noexce
     routed(frame, query.route);
 }
 
+void tracer::skipped(const packet& frame, const forwarding_query& query, std::uint8_t functions,
+                     const five_tuple& leaves_as) noexcept {
+  auto record = make(frame, trace_step::skipped);
+  record.spi = query.path->id;
+  record.si = query.step.position;
+  record.hops = functions;
+  record.reverse = query.step.way == direction::reverse;
+  record.tuple = leaves_as;
+  write(record);
+}
+
 void tracer::stepped(const packet& frame, const path_program& path, path_step step) noexcept {
   auto record = make(frame, trace_step::path_step);
   record.spi = path.id;

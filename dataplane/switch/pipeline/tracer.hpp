@@ -71,6 +71,9 @@ public:
   void released(const packet& frame, std::uint64_t waited_ns, bool passed) noexcept;
   /// Its step on its path, if it has one, and its route, if it goes by that.
   void resolved(const packet& frame, const forwarding_query& query) noexcept;
+  /// @param query of the first function that it skips.
+  void skipped(const packet& frame, const forwarding_query& query, std::uint8_t functions,
+               const five_tuple& leaves_as) noexcept;
   /// What goes into a function will come out by its other arm.
   void enters_function(const packet& frame, const parsed_packet& parsed, const forwarding_query& query) noexcept;
   /// The id the packet tells the next edge; 0 when it does not.

@@ -75,7 +75,8 @@ void flow_program::add_direction(direction way, std::uint32_t tenant, const path
       add(arrival_at(k + 1), k + 1);
     else if (served_here && hop != nullptr && !hop->is_missing())
       add(place::port(tenant, way == direction::forward ? hop->out_arm : hop->in_arm), k + 1);
-    came_from_here = is_here; // behind one that has moved away packets come from both of its places
+    // Behind one that has moved away, or that some packets skip, they come from elsewhere too.
+    came_from_here = is_here && !is_skippable(path, {way, static_cast<std::uint8_t>(k)});
   }
 }
 

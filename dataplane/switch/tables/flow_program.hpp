@@ -9,6 +9,7 @@
 //   a local hop k, where packets come out    (exit arm, tuple)    → step k + 1
 //   an overlay arrival for a local hop k     (SPI, 255 - k, tuple) → step k, when hop k - 1 is elsewhere
 //   an overlay arrival at the egress         (SPI, 255 - n, tuple) → step n, when the last hop is elsewhere
+//   either of these behind a local hop that may be skipped
 //   both of a hop that has moved away, for as long as its old arms are there
 // A hop that rewrites gives packets back with its path's tag and any addresses: the switch takes them for an overlay
 // arrival at the next step, so that is where their entry is, and a tuple nobody has seen installs itself there.
@@ -79,6 +80,15 @@ private:
   if (step.position >= count)
     return nullptr;
   return &path.hops[step.way == direction::forward ? step.position : count - 1 - step.position];
+}
+
+/// The bit of the hop that `step` delivers to, as of path_program::skippable; 0 at the egress.
+[[nodiscard]] inline std::uint16_t bit_of_hop(const path_program& path, path_step step) noexcept {
+  const auto* hop = hop_at(path, step);
+  return hop != nullptr ? static_cast<std::uint16_t>(1U << (hop - path.hops.data())) : std::uint16_t{0};
+}
+[[nodiscard]] inline bool is_skippable(const path_program& path, path_step step) noexcept {
+  return (path.skippable & bit_of_hop(path, step)) != 0;
 }
 
 /// How many classes are bypassed before the hop of `step`.

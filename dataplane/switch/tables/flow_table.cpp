@@ -200,6 +200,7 @@ void flow_table::erase_entry(std::uint32_t flow, std::uint32_t index) noexcept {
 }
 
 void flow_table::clear_entries(std::uint32_t flow, bool keeps_resteered) noexcept {
+  end_shortcuts(flow);
   offloaded_.remove_flow(flow, keeps_resteered);
   for (auto next = std::exchange(first_place_[flow], none); next != none;) {
     const auto index = next;

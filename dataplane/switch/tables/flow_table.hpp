@@ -20,6 +20,7 @@
 #include "dataplane/switch/tables/flow_shares.hpp"
 #include "dataplane/switch/tables/name_index.hpp"
 #include "dataplane/switch/tables/offload_table.hpp"
+#include "dataplane/switch/tables/shortcut_table.hpp"
 #include "dataplane/switch/tables/switch_config.hpp"
 
 #include <bitset>
@@ -221,6 +222,16 @@ public:
   /// Whether it lay dormant and has had a packet since. An owned one that is in use and not closed is kept again, if
   /// its share has room.
   [[nodiscard]] bool wake(std::uint32_t flow, std::uint64_t now_ns) noexcept;
+  /// Its packets cross all functions again, also those that were offloaded.
+  void end_shortcuts(std::uint32_t flow) noexcept {
+    if (shortcuts_.is_empty()) [[likely]]
+      return;
+    if (shortcuts_.remove_flow(flow))
+      offloaded_.remove_flow(flow);
+    if (const auto feeder = std::exchange(shortcuts_.feeder_of(flow), none); feeder != none)
+      offloaded_.remove_flow(feeder);
+  }
+  [[nodiscard]] shortcut_table& shortcuts() noexcept { return shortcuts_; }
   [[nodiscard]] offload_table& offloaded() noexcept { return offloaded_; }
   [[nodiscard]] timing_wheel& timers() noexcept { return timers_; }
   [[nodiscard]] const timing_wheel& timers() const noexcept { return timers_; }
@@ -299,6 +310,7 @@ private:
   std::bitset<1024> changes_;
   bool has_changes_ = false;
   offload_table offloaded_;
+  shortcut_table shortcuts_{live_.size()};
 };
 
 /// No branch depends on where a key stands: every tenth is in its second bucket by chance, and with 200,000 flows, to

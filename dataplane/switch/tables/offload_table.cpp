@@ -73,8 +73,8 @@ std::uint64_t offload_table::collect(std::uint32_t index) noexcept {
     used.last_used_ns = std::max(used.last_used_ns, now_ns_);
     used.packets += news.packets;
     used.bytes += news.ip_bytes;
-    if (step.out.is_metered)
-      tallies_[step.flow].add(step.step.way, news.packets, news.ip_bytes);
+    if (step.out.tally != none)
+      tallies_[step.out.tally].add(step.step.way, news.packets, news.ip_bytes);
     if (step.is_tcp && is_immediate_) // an entry takes no segment without ACK
       used.tcp_state |= static_cast<std::uint8_t>(flow::sent_ack << static_cast<unsigned>(step.step.way));
   }
@@ -90,6 +90,8 @@ std::uint64_t offload_table::collect(std::uint32_t index) noexcept {
   counted_.ports[step.out.port].tx_bytes.add(frame_bytes(step.out.header_bytes));
   if (step.account != flow::no_account)
     count_step(counted_.paths[step.account], step.in.where, step.step, news);
+  if (step.out.skips != 0)
+    counted_.bypassed_bytes[step.out.skips_all ? 1 : 0].add(news.ip_bytes);
   counted_.exact_hits.add(news.packets);
   counted_.offloaded_packets.add(news.packets);
   return 0;

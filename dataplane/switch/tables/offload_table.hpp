@@ -46,8 +46,11 @@ struct offloaded_exit {
   port_id port = no_port;
   /// Of the outer headers or the path's VLAN tag.
   std::uint8_t header_bytes = 0;
-  /// They go into their flow's tally.
-  bool is_metered = false;
+  /// The flow whose tally they go into, or `none`. That of another flow than theirs ends the entry before it goes.
+  std::uint32_t tally = none;
+  /// How many functions they skip, and whether those are all.
+  std::uint8_t skips = 0;
+  bool skips_all = false;
   /// Nothing where the path's tag is the MAC address.
   std::optional<ip_address> next_hop{};
   mac_address next_hop_mac{};
@@ -129,6 +132,10 @@ public:
   }
   /// False if the offload can't do that.
   [[nodiscard]] bool redirect(std::uint32_t index, const offload_action& action, const offloaded_step& step) noexcept;
+  /// As of offload.
+  void extend(std::uint32_t index, std::uint64_t until_ns) noexcept {
+    back_end_->extend(records_[index].handle, until_ns);
+  }
   /// Counts what the entry has forwarded. @return for how long it has had no packet, in nanoseconds.
   [[nodiscard]] std::uint64_t collect(std::uint32_t index) noexcept;
   void remove(std::uint32_t index) noexcept;

@@ -52,6 +52,7 @@ inline std::string text(const trace_record& record) {
     return "encapsulated " + to_string(record.address) + place_of(record) + " " + carriages[record.value];
   case trace_step::waiting: return "waiting for " + to_string(record.address);
   case trace_step::sent: return "sent" + target_of(record);
+  case trace_step::skipped: return "skipped " + std::to_string(record.hops);
   case trace_step::answered: return "answered";
   case trace_step::dropped: return "dropped " + std::string{to_string(record.reason)};
   case trace_step::session_ended: return std::string{"session ended "} + ends[record.detail];

@@ -172,7 +172,7 @@ def test_an_address_outside_the_prefixes_is_dropped_with_its_own_reason(lab):
 
 def test_a_simulated_packet_shows_the_block_and_the_way_in(lab):
     out = lab.glocal("trace", "--simulate", f"udp {ALICE}:9 > {SERVER}:9", "--at", "sub1").stdout
-    assert f"198.51.100.0:{ALICE_BLOCK.start}-{ALICE_BLOCK.stop - 1}" in out and "#" not in out
+    assert f"198.51.100.0:{ALICE_BLOCK.start}-{ALICE_BLOCK.stop - 1}" in out and "cgnat#" not in out
     way_in = lab.glocal("trace", "--simulate", f"udp {THIRD}:9 > 198.51.100.0:{ALICE_BLOCK.start}", "--at", "border1",
                         "--port", "internet").stdout
     assert way_in.rindex(owners(lab)[0]) < way_in.rindex("fw-") and "sub1" in way_in.splitlines()[-1]

@@ -108,7 +108,7 @@ def test_the_console_shows_the_pool_and_who_is_near_the_limit(lab):
     with console(lab) as address, browser() as page:
         page.enter(address)
         page.open("/functions?class=cgnat")
-        eventually(lambda: page.shows("td a", full) and page.shows("dd", f"4,032 of {PORTS} ports"), "the page has them")
+        eventually(lambda: page.shows("td a", full) and page.shows("dd", f"4032 of {PORTS} ports"), "the page has them")
         if directory := os.environ.get("GLOCAL_SCREENSHOTS"):
             page.save(Path(directory, "nat.png"))
 

@@ -131,11 +131,14 @@ export interface Flow {
   translations?: { instance: string; tuple: string }[];
   survives?: boolean;
   why_not?: string;
+  usage?: { age_s: number; packets: number; bytes: number; reply_packets: number; reply_bytes: number };
+  /** The instances that have granted bypass, and which packets skip them now. */
+  bypass?: { instance: string; forward: boolean; replies: boolean }[];
 }
 
 export interface Path {
   id: string;
-  /** For each class of the service an instance, "" where it is bypassed, or "-" on a branch that is not taken. */
+  /** For each class of the service an instance, "" where none is healthy, or "-" on a branch that is not taken. */
   instances: string[];
 }
 

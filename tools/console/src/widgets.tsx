@@ -176,7 +176,7 @@ export function Chain({ of }: { of: string[] }) {
   return (
     <span class="chain">
       {names.map((name) => (
-        <span>{name || "(bypassed)"}</span>
+        <span>{name || "(down)"}</span>
       ))}
     </span>
   );

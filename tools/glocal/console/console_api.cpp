@@ -5,6 +5,7 @@
 #include "tools/glocal/console/console_commands.hpp"
 #include "tools/glocal/console/flow_query.hpp"
 #include "tools/glocal/flows/flow_survival.hpp"
+#include "tools/glocal/flows/flow_usage.hpp"
 #include "tools/glocal/flows/translated_flows.hpp"
 #include "tools/glocal/trace/trace_view.hpp"
 
@@ -116,6 +117,12 @@ json console_api::flows(const std::string& text) const {
   if (found.records.size() > most_flows_shown) {
     found.records.erase(found.records.begin() + most_flows_shown, found.records.end());
     is_whole = false;
+  }
+  if (!text.empty()) {
+    usage_book usage;
+    usage.read(some, found.records);
+    for (auto& flow : found.records)
+      usage.add_to(flow);
   }
   std::set<json> used;
   for (const auto& flow : found.records)

@@ -26,6 +26,7 @@ flow_columns flow_columns::of(const nlohmann::json& flows) {
     out.translations |= flow.contains("translations");
     out.subscriber |= has_label(flow);
     out.survival |= flow.contains("survives");
+    out.bypass |= flow.contains("bypass");
   }
   return out;
 }
@@ -47,6 +48,8 @@ void flow_table::print(const nlohmann::json& flows) {
 
 std::vector<std::string> flow_table::header() const {
   std::vector<std::string> out{"FLOW", "TENANT", "SERVICE", "INITIATOR", "PATH", "CHAIN"};
+  if (columns_.bypass)
+    out.emplace_back("BYPASSES");
   if (columns_.usage)
     out.append_range(usage_columns);
   if (columns_.translations)
@@ -64,6 +67,8 @@ std::vector<std::string> flow_table::row_of(const nlohmann::json& flow) const {
     out.push_back(cell(at(flow, {member})));
   const auto chain = chains_.find(at(flow, {"path"}));
   out.push_back(chain != chains_.end() ? chain->second : "-");
+  if (columns_.bypass)
+    out.push_back(bypass_text(flow));
   if (columns_.usage)
     out.append_range(usage_cells(flow));
   if (columns_.translations)
@@ -83,7 +88,7 @@ std::string chain_text(const nlohmann::json& instances) {
   std::string out;
   for (const auto& one : list(instances))
     if (one != "-") // of a branch that the path's flows do not take
-      out += (out.empty() ? "" : " > ") + (one == nlohmann::json("") ? "(bypassed)" : cell(one));
+      out += (out.empty() ? "" : " > ") + (one == nlohmann::json("") ? "(down)" : cell(one));
   return out.empty() ? "-" : out;
 }
 

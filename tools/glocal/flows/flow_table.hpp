@@ -11,7 +11,7 @@ namespace glocal::cli {
 
 /// Those that not every table has.
 struct flow_columns {
-  bool usage = false, translations = false, subscriber = false, survival = false;
+  bool usage = false, translations = false, subscriber = false, survival = false, bypass = false;
 
   /// Those in which any of the flows has a value.
   [[nodiscard]] static flow_columns of(const nlohmann::json& flows);

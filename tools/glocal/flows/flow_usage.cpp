@@ -15,6 +15,17 @@ namespace {
 constexpr std::array<const char*, 4> usage_counts{"packets", "bytes", "reply_packets", "reply_bytes"};
 constexpr std::chrono::seconds for_a_large_table{15};
 
+constexpr std::array<const char*, 2> skipped_lists{"bypasses", "replies_bypass"};
+
+/// Its own first. Behind a NAT, edges know it by its translation.
+std::vector<std::string> tuples_of(const nlohmann::json& flow) {
+  std::vector out{cell(at(flow, {"tuple"}))};
+  for (const auto& made : list(at(flow, {"translations"})))
+    if (const auto tuple = cell(at(made, {"tuple"})); parse_five_tuple(tuple) && !std::ranges::contains(out, tuple))
+      out.push_back(tuple);
+  return out;
+}
+
 /// Queries that name each of the flows once.
 std::vector<std::string> usage_lookups(const nlohmann::json& flows) {
   /// Of up to 130 characters, in a target of 8 KiB at most.
@@ -22,9 +33,11 @@ std::vector<std::string> usage_lookups(const nlohmann::json& flows) {
   std::map<std::string, std::vector<std::vector<std::string>>> by_tenant;
   for (const auto& flow : flows) {
     auto& lists = by_tenant[cell(at(flow, {"tenant"}))];
-    if (lists.empty() || lists.back().size() == tuples_together)
-      lists.emplace_back();
-    lists.back().push_back(cell(at(flow, {"tuple"})));
+    for (auto& tuple : tuples_of(flow)) {
+      if (lists.empty() || lists.back().size() == tuples_together)
+        lists.emplace_back();
+      lists.back().push_back(std::move(tuple));
+    }
   }
   std::vector<std::string> out;
   for (const auto& [tenant, lists] : by_tenant)
@@ -98,9 +111,21 @@ void usage_book::add(const nlohmann::json& counted) {
   for (const auto& [name, sum] : std::views::zip(usage_counts, its.counts))
     if (const auto& count = at(counted, {name}); count.is_number_unsigned())
       sum += count.get<std::uint64_t>();
+  for (const auto& [name, instances] : std::views::zip(skipped_lists, its.skipped))
+    for (const auto& each : list(at(counted, {name})))
+      instances.insert(cell(each));
 }
 
 void usage_book::add_to(nlohmann::json& flow) const {
+  std::map<std::string, nlohmann::json> skipped;
+  for (const auto& tuple : tuples_of(flow))
+    if (const auto known = by_flow_.find(cell(at(flow, {"tenant"})) + ' ' + tuple); known != by_flow_.end())
+      for (const auto& [way, instances] : std::views::zip(std::array{"forward", "replies"}, known->second.skipped))
+        for (const auto& each : instances)
+          skipped.try_emplace(each, nlohmann::json{{"instance", each}, {"forward", false}, {"replies", false}})
+              .first->second[way] = true;
+  for (auto& each : skipped | std::views::values)
+    flow["bypass"].push_back(std::move(each));
   const auto known = by_flow_.find(tenant_and_tuple(flow));
   if (known == by_flow_.end())
     return;
@@ -120,6 +145,16 @@ std::vector<std::string> usage_cells(const nlohmann::json& flow) {
   for (const auto* name : usage_counts)
     out.push_back(cell(at(flow, {"usage", name})));
   return out;
+}
+
+std::string bypass_text(const nlohmann::json& flow) {
+  std::string out;
+  for (const auto& each : list(at(flow, {"bypass"})))
+    out += (out.empty() ? "" : ", ") + cell(at(each, {"instance"})) +
+           (at(each, {"forward"}) != true   ? " (replies only)"
+            : at(each, {"replies"}) != true ? " (but replies)"
+                                            : "");
+  return out.empty() ? "-" : out;
 }
 
 } // namespace glocal::cli

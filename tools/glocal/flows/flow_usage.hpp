@@ -8,6 +8,7 @@
 #include <array>
 #include <chrono>
 #include <cstdint>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -21,13 +22,15 @@ public:
   void read(const node::cluster_state& state, const nlohmann::json& flows);
   /// As many flows of each edge as it lists (docs/api.md).
   void read_all(const node::cluster_state& state);
-  /// Gives the flow the member "usage", if an edge has counted it.
+  /// Gives the flow the member "usage", if an edge has counted it, and "bypass", if its packets skip instances.
   void add_to(nlohmann::json& flow) const;
 
 private:
   struct usage {
     double age_s = 0;
     std::array<std::uint64_t, 4> counts{};
+    /// By direction.
+    std::array<std::set<std::string>, 2> skipped{};
   };
 
   /// Takes those that do not answer out of `edges`.
@@ -44,5 +47,7 @@ private:
 inline const std::vector<std::string> usage_columns{"AGE", "PACKETS", "BYTES", "REPLY PACKETS", "REPLY BYTES"};
 /// One for each of these.
 [[nodiscard]] std::vector<std::string> usage_cells(const nlohmann::json& flow);
+/// "fw-1, cgnat-1", "fw-1 (replies only)" or "-": the instances that have granted bypass, and are skipped now.
+[[nodiscard]] std::string bypass_text(const nlohmann::json& flow);
 
 } // namespace glocal::cli

@@ -67,7 +67,7 @@ public:
     double sum = 0;
     std::istringstream words{chain};
     for (std::string word; words >> word;) {
-      if (word == ">" || word == "(bypassed)")
+      if (word == ">" || word == "(down)")
         continue;
       const auto place = places_.find(word);
       if (place == places_.end())

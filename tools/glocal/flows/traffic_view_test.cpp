@@ -70,7 +70,7 @@ TEST_CASE("a class that is gone past adds nothing to a chain's length") {
     return traffic_summary({sample}, context())["services"][0]["latency_us"];
   };
   REQUIRE(length_of("fw-1").is_number());
-  CHECK(length_of("fw-1 > (bypassed)") == length_of("fw-1"));
+  CHECK(length_of("fw-1 > (down)") == length_of("fw-1"));
 }
 
 TEST_CASE("each edge's rates are over the time between its own answers, also when it has started again") {

@@ -1,5 +1,5 @@
 #pragma once
-// The commands that read and change the global state itself. They use the nodes' HTTP API (docs/store-api.md), any node
+// The commands that read and change the global state itself. They use the nodes' HTTP API (docs/api.md), any node
 // that answers.
 
 #include "node/launcher/cluster_state.hpp"

@@ -308,6 +308,11 @@ std::string step_words(const json& step) {
     return "queued behind the first packet of its flow or path, or waiting for its first fragment";
   if (what == "released" || what == "passed")
     return (what == "passed" ? "to be routed by destination, after " : "after ") + microseconds_of(step, "held_us");
+  if (what == "bypass")
+    return words{}
+        .add("granted by ", field_text(step, "granted_by"))
+        .add("goes on as ", field_text(step, "leaves_as"))
+        .done();
   if (what == "path_step") {
     const auto position = field_text(step, "position"), hops = field_text(step, "hops");
     return words{}

@@ -26,6 +26,20 @@ export function useExplanation(tuple: string | undefined, round = 0): Loaded<{ n
 
 const chainOf = (flow: Flow, found: FoundFlows) => found.paths.find((path) => path.id === flow.path)?.instances ?? [];
 
+/** Who has granted bypass, and what the packets of each direction still cross. */
+function bypassOf({ bypass }: Flow, chain: string[]) {
+  if (!bypass) return {};
+  const crossed = (way: "forward" | "replies") => {
+    const left = chain.filter((name) => name !== "-" && !bypass.some((each) => each.instance === name && each[way]));
+    return left.length > 0 ? <Chain of={way === "replies" ? left.toReversed() : left} /> : "no function";
+  };
+  return {
+    "Bypass granted by": bypass.map((each) => each.instance).join(", "),
+    "Its packets cross": crossed("forward"),
+    "Replies cross": crossed("replies"),
+  };
+}
+
 function LivePackets({ tuple }: { tuple: string }) {
   const [round, setRound] = useState(0);
   const live = tuple.replace(" > ", " <> ");
@@ -71,6 +85,7 @@ function FlowPage({ cluster, tuple, tenant }: { cluster: Cluster; tuple: string;
           "Decided by": flow.initiator,
           Path: flow.path,
           Chain: <Chain of={chainOf(flow, found)} />,
+          ...bypassOf(flow, chainOf(flow, found)),
           ...Object.fromEntries((flow.translations ?? []).map((each) => [`Behind ${each.instance}`, each.tuple])),
           "Outlives its functions": flow.survives ? "yes" : flow.why_not && `no: ${flow.why_not}`,
         }}

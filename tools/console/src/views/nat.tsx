@@ -27,7 +27,7 @@ interface NatInstance {
 const portColumns = (["tcp", "udp", "icmp"] as const).map((protocol) => ({
   title: protocol.toUpperCase(),
   isNumber: true,
-  cell: (row: { used_ports: Ports }) => count(row.used_ports[protocol]),
+  cell: (row: { used_ports: Ports }) => row.used_ports[protocol],
 }));
 
 function Use({ instances }: { instances: NatInstance[] }) {
@@ -38,7 +38,7 @@ function Use({ instances }: { instances: NatInstance[] }) {
     <>
       <Facts
         of={{
-          "Port blocks": `${count(any.blocks)} of ${count(any.ports)} ports`,
+          "Port blocks": `${any.blocks} of ${any.ports} ports`,
           Assigned: count(any.assigned_blocks),
           "In use": count(sum((each) => each.used_blocks)),
           "Near the limit": count(sum((each) => each.subscribers_near_limit)),
