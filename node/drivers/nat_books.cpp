@@ -40,7 +40,7 @@ void nat_books::set_pool(model::nat_pool pool) {
   outward_.clear();
   for (const auto key : mappings_ | std::views::keys | std::ranges::to<std::vector>()) {
     auto& its = mappings_.at(key);
-    its.fits = is_in_block(pool_, its.sockets);
+    its.fits = is_in_block(pool_, its.sockets) && !its.is_closed;
     if (its.fits)
       outward_.emplace(key_of_socket(its.sockets.inner), key);
     else
@@ -63,8 +63,21 @@ void nat_books::set_forwards(std::vector<nat_mapping> forwards) {
       force(each).is_forward = true;
       changed.push_back(key_of_socket(each.outer));
     }
-  for (const auto key : changed)
+  for (const auto key : changed) {
+    if (const auto known = mappings_.find(key); known != mappings_.end())
+      set_closed(known->second, !known->second.is_forward);
     settle(key);
+  }
+}
+
+void nat_books::set_closed(known_mapping& its, bool is_closed) {
+  if (std::exchange(its.is_closed, is_closed) == is_closed)
+    return;
+  list_elements(its, [this](set_element each) { edits_.push_back({element_edit::kind::erase, std::move(each)}); });
+  its.fits = is_in_block(pool_, its.sockets) && !is_closed;
+  if (is_closed)
+    leave_socket(its);
+  list_elements(its, [this](set_element each) { edits_.push_back({element_edit::kind::add, std::move(each)}); });
 }
 
 void nat_books::adopt(std::uint16_t group, const std::vector<nat_mapping>& stored, time_point now) {
@@ -107,6 +120,7 @@ nat_books::known_mapping& nat_books::force(const nat_mapping& sockets) {
     settle(key);
     make(sockets).connections = connections;
   }
+  set_closed(mappings_.at(key), false);
   // A forward keeps its socket.
   auto& chosen = outward_.try_emplace(key_of_socket(sockets.inner), key).first->second;
   if (!mappings_.at(chosen).is_forward)
@@ -173,7 +187,7 @@ void nat_books::settle(socket_key outer) {
   if (const bool is_told = its.is_counted && its.is_worth_storing && !its.is_forward;
       std::exchange(its.is_told, is_told) != is_told)
     news_.mappings.emplace_back(its.sockets, is_told);
-  if (const bool is_lingering = is_used && pool_ && !its.fits;
+  if (const bool is_lingering = is_used && pool_ && !is_in_block(pool_, its.sockets);
       std::exchange(its.is_lingering, is_lingering) != is_lingering) {
     const std::pair addresses{its.sockets.inner.address, its.sockets.outer.address};
     if (is_lingering)

@@ -65,8 +65,10 @@ private:
     bool is_forward = false;
     /// The zero time: it is not held.
     time_point held_until{};
-    /// It is in its subscriber's block.
+    /// It is in its subscriber's block, and is not closed.
     bool fits = false;
+    /// It was a forward. Its connections keep the port, and no new one gets in: else a visitor could hold it open.
+    bool is_closed = false;
     /// A session restores a mapping of TCP, and one that has only asked DNS is not missed.
     bool is_worth_storing = false;
     /// What settle() has last done for it.
@@ -88,6 +90,7 @@ private:
   void settle(socket_key outer);
   void count(const model::nat_mapping& sockets, bool is_taken);
   void leave_socket(const known_mapping& of);
+  void set_closed(known_mapping& its, bool is_closed);
   void list_elements(const known_mapping& of, const std::function<void(set_element)>& take) const;
 
   std::optional<model::nat_pool> pool_;

@@ -79,6 +79,16 @@ TEST_CASE("a former owner's mapping is held for five minutes, and a forward take
   CHECK(leads_in(books, mapping_of(22, 1031)));
 }
 
+TEST_CASE("a forward that is removed lets nobody in, although it has connections") {
+  auto books = books_with_pool();
+  books.set_forwards({mapping_of(22, 1031)});
+  books.began(outbound(22, 1031));
+  books.set_forwards({});
+  CHECK(books.elements() == std::vector{used_element(small_pool, inner_address, mapping_of(22, 1031).outer)});
+  books.set_forwards({mapping_of(22, 1031)});
+  CHECK(leads_in(books, mapping_of(22, 1031)));
+}
+
 TEST_CASE("a connection on a block that has moved keeps its port from the block's new holder") {
   auto books = books_with_pool();
   books.began(outbound(5000, 1030));

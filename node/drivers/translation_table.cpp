@@ -3,6 +3,25 @@
 #include <set>
 
 namespace glocal::node {
+namespace {
+
+/// A connection that came in by a NAT's public port is asked for by the tuple that its replies leave with.
+std::optional<conntrack_entry> as_begun_inside(conntrack_entry entry) {
+  const auto entered = entry.reply.reversed();
+  if (entered.source != entry.original.source || entered.source_port != entry.original.source_port)
+    return std::nullopt;
+  std::swap(entry.original, entry.reply);
+  std::swap(entry.original_zone, entry.reply_zone);
+  return entry;
+}
+
+void for_each_way(const conntrack_entry& entry, const auto& take) {
+  take(entry);
+  if (const auto other = as_begun_inside(entry))
+    take(*other);
+}
+
+} // namespace
 
 void translation_table::set_time(clock::time_point now) {
   now_ = now;
@@ -11,16 +30,18 @@ void translation_table::set_time(clock::time_point now) {
 }
 
 void translation_table::began(const conntrack_entry& entry) {
-  add(entry, now_ + question_timeout);
+  for_each_way(entry, [this](const conntrack_entry& way) { add(way, now_ + question_timeout); });
 }
 
 /// The first dump has entries of any age. What is new in a later one began when the events were lost.
 void translation_table::listed(const conntrack_entry& entry) {
-  const auto known = present_.find({entry.reply.reversed(), entry.reply_zone});
-  if (known != present_.end() && known->second.id == entry.id)
-    known->second.seen_in = dumps_;
-  else
-    add(entry, dumps_ > 1 ? now_ + question_timeout : clock::time_point{});
+  for_each_way(entry, [this](const conntrack_entry& way) {
+    const auto known = present_.find({way.reply.reversed(), way.reply_zone});
+    if (known != present_.end() && known->second.id == way.id)
+      known->second.seen_in = dumps_;
+    else
+      add(way, dumps_ > 1 ? now_ + question_timeout : clock::time_point{});
+  });
 }
 
 void translation_table::add(const conntrack_entry& entry, clock::time_point awaited_until) {
@@ -32,11 +53,13 @@ void translation_table::add(const conntrack_entry& entry, clock::time_point awai
 }
 
 void translation_table::ended(const conntrack_entry& entry) {
-  const auto known = present_.find({entry.reply.reversed(), entry.reply_zone});
-  if (known == present_.end() || known->second.id != entry.id)
-    return;
-  keep_if_awaited(known->first, known->second);
-  present_.erase(known);
+  for_each_way(entry, [this](const conntrack_entry& way) {
+    const auto known = present_.find({way.reply.reversed(), way.reply_zone});
+    if (known == present_.end() || known->second.id != way.id)
+      return;
+    keep_if_awaited(known->first, known->second);
+    present_.erase(known);
+  });
 }
 
 void translation_table::dump_ended() {

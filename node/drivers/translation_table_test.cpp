@@ -33,6 +33,16 @@ void dump_to(translation_table& table, const std::vector<conntrack_entry>& entri
 
 } // namespace
 
+TEST_CASE("a connection that came in by a public port is named by the tuple of its replies") {
+  translation_table table;
+  auto inbound = entry_of(1);
+  std::swap(inbound.original, inbound.reply);
+  table.began(inbound);
+  CHECK(users_in(table) == subscribers{1});
+  table.ended(inbound);
+  CHECK(users_in(table).empty());
+}
+
 TEST_CASE("the late end of a tuple's former user leaves its present one") {
   translation_table table;
   table.began(entry_of(1));

@@ -124,7 +124,7 @@ shared_chain chain_chooser::of_subscriber(const shared_chain& chosen, model::ten
     if (why == nullptr)
       continue;
     why->classes[place].clear(); // the policy had no say
-    why->reason += "; " + out[place] + " is this subscriber's instance of " + classes_[place];
+    why->reason += subscriber_reason(out[place], classes_[place]);
   }
   return out == chosen.instances() ? chosen : shared_chain{std::move(out)};
 }

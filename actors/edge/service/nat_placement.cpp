@@ -1,5 +1,6 @@
 #include "actors/edge/service/nat_placement.hpp"
 
+#include "actors/edge/service/subscriber_ring.hpp"
 #include <algorithm>
 #include <charconv>
 
@@ -55,9 +56,13 @@ bool nat_placement::place(shared_chain& chain, const ip_address& source, std::st
     auto placed = chain.instances();
     nat.stand_in = std::exchange(placed[i], name_of_group(classes[i], group));
     chain = std::move(placed);
-    if (reason != nullptr)
-      *reason += std::format("; but its ports are {}:{}-{}, and {} owns that address", to_string(block->address),
-                             block->first, block->last, owner_of(nat, group));
+    if (reason == nullptr)
+      continue;
+    const auto overruled = subscriber_reason(nat.stand_in, classes[i]);
+    if (const auto at = reason->find(overruled); at != std::string::npos)
+      reason->erase(at, overruled.size());
+    *reason += std::format("; its ports are {}:{}-{}, and {} owns that address", to_string(block->address),
+                           block->first, block->last, owner_of(nat, group));
   }
   return true;
 }

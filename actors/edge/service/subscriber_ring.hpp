@@ -47,4 +47,9 @@ private:
   std::vector<std::uint64_t> seeds_;
 };
 
+/// What a trace adds to the reason of a decision.
+[[nodiscard]] inline std::string subscriber_reason(const std::string& instance, const std::string& vnf_class) {
+  return "; " + instance + " is this subscriber's instance of " + vnf_class;
+}
+
 } // namespace glocal::actors

@@ -55,6 +55,12 @@ private:
         found_[entry].push_back({tenant, project(projection_, tuple), row->version, made->path, true});
       }
     }
+    for (auto& each : found_) // of a connection from outside, both the flow and its translation are found
+      std::erase_if(each, [all = each](const found_flow& one) {
+        return one.is_translation && std::ranges::any_of(all, [&](const found_flow& other) {
+                 return !other.is_translation && other.tenant == one.tenant;
+               });
+      });
     std::erase_if(next, [this](const probe& each) {
       return std::ranges::contains(found_[each.entry], each.tenant, &found_flow::tenant);
     });

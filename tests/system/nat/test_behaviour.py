@@ -166,7 +166,7 @@ def test_fragments_pass_both_ways_in_any_order(lab):
 
 def test_an_address_outside_the_prefixes_is_dropped_with_its_own_reason(lab):
     assert never_passes(lab.inside, (OUTSIDER, 5000), lab.outside, (SERVER, 7000), (SERVER, 7000))
-    assert lab.drops()["outside_nat"] >= 1
+    assert lab.drops()["outside_nat at sub1"] >= 1
     assert "outside_nat" in lab.glocal("trace", "--simulate", f"udp {OUTSIDER}:9 > {SERVER}:9", "--at", "sub1", check=False).stdout
 
 
@@ -175,7 +175,7 @@ def test_a_simulated_packet_shows_the_block_and_the_way_in(lab):
     assert f"198.51.100.0:{ALICE_BLOCK.start}-{ALICE_BLOCK.stop - 1}" in out and "cgnat#" not in out
     way_in = lab.glocal("trace", "--simulate", f"udp {THIRD}:9 > 198.51.100.0:{ALICE_BLOCK.start}", "--at", "border1",
                         "--port", "internet").stdout
-    assert way_in.rindex(owners(lab)[0]) < way_in.rindex("fw-") and "sub1" in way_in.splitlines()[-1]
+    assert way_in.rindex(owners(lab)[0]) < way_in.rindex("fw-") and "delivered at sub1" in way_in
 
 
 def test_a_scan_of_the_pool_costs_nobody_a_connection(lab):
@@ -191,9 +191,9 @@ while True:
     for _ in range(100): one.sendto(b"", (f"198.51.100.{{random.randrange(256)}}", random.randrange(1, 65536)))
     time.sleep(0.02)
 """).expect("scanning")
-    eventually(lambda: lab.drops().get("packet_in_policed", 0) > 500, "the scan is policed", 40)
+    eventually(lambda: sum(count for what, count in lab.drops().items() if what.startswith("packet_in_policed")) > 500, "the scan is policed", 40)
     assert carries(lab.inside, lab.outside, "scanned")
     assert passes(lab.outside, (THIRD, 7010), lab.inside, own, public)
     assert mapped(lab, (own[0], 21_000))[0] == public[0]
     scan.stop()
-    assert not {"table_full", "table_share_full"} & {reason for reason, count in lab.drops().items() if count}
+    assert not {"table_full", "table_share_full"} & {what.split()[0] for what in lab.drops()}

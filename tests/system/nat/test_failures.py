@@ -66,6 +66,12 @@ def allocating(lab, instance):
     return lab[instance].sh("nft list set ip glocal_nat owned").count("expires")
 
 
+def test_a_connection_from_outside_is_shown_with_its_translation_and_has_sessions(lab):
+    flows = lab.glocal.json("flow", "show", THIRD)["flows"]
+    assert len(flows) == len(SUBSCRIBERS) and all(flow["survives"] for flow in flows), flows
+    assert all(flow["translations"][0]["tuple"].startswith("tcp 198.51.100.") for flow in flows), flows
+
+
 def test_the_other_datacentre_takes_over_and_gives_back(lab, residents):
     with lab.fault("kill", "dc1"):
         residents.assert_served()

@@ -65,7 +65,7 @@ def downloads(lab):
 
 
 def flow_of(lab, download):
-    return lab.glocal.json("flow", "show", download.seen_as)["flows"][0]
+    return eventually(lambda: lab.glocal.json("flow", "show", download.seen_as, check=False)["flows"], "its translation is stored")[0]
 
 
 def skipped_by(lab, download):
@@ -107,7 +107,7 @@ def test_a_connection_without_the_mark_crosses_the_firewall(lab):
 
 
 def test_it_goes_on_through_the_function_when_the_mark_is_cleared(lab, downloads):
-    at_firewalls(lab, "nft insert rule inet firewall grant return comment held; conntrack -U --mark 0; conntrack -U -f ipv6 --mark 0")
+    at_firewalls(lab, "nft insert rule inet firewall grant return comment held; conntrack -U -f ipv4 -p tcp -m 0; conntrack -U -f ipv6 -p tcp -m 0")
     eventually(lambda: [skipped_by(lab, each) for each in downloads] == [["cgnat"], []], "the grants are withdrawn")
     assert all(each.is_alive() for each in downloads)
     at_firewalls(lab, "nft delete rule inet firewall grant handle $(nft -a list chain inet firewall grant | awk '/held/ {print $NF}')")

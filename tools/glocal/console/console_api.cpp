@@ -120,7 +120,7 @@ json console_api::flows(const std::string& text) const {
   }
   if (!text.empty()) {
     usage_book usage;
-    usage.read(some, found.records);
+    usage.read(watch_.answering(state_.nodes.size()), found.records);
     for (auto& flow : found.records)
       usage.add_to(flow);
   }
