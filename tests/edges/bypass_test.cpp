@@ -154,8 +154,13 @@ bool new_rule_stops_restored_connection(std::uint64_t seed, bypass_rules rules) 
   const auto former = lab.net.function("quick-1").memory;
   lab.net.refuses = [&](const auto& function, bool from_client) { return !from_client && function.memory != former; };
   lab.change_class("quick");
+  for (int rounds = 0;
+       lab.net.instances().size() != 1 || lab.net.function(lab.net.instances().begin()->first).memory == former;
+       ++rounds) {
+    REQUIRE(rounds < 60);
+    lab.chat(it, 10);
+  }
   lab.chat(it, 40);
-  REQUIRE(lab.net.function("quick-1").memory != former);
   const bool has_replies = lab.send(it, false) || lab.send(it, false);
   REQUIRE(lab.send(it, true));
   return !has_replies && !lab.net.crossed.empty();

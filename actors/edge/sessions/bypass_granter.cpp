@@ -97,16 +97,20 @@ void bypass_granter::ask(lease& by, const model::bypass_request::question& quest
   }
   auto& it = side_of(question.path, question.tuple);
   by.questions.emplace(question.id, it.first);
-  it.second.askers.push_back({&by, question.id, question.path});
-  judge(it);
+  it.second.askers.push_back({&by, question.id, question.path, reads_ + 1});
+  edits_.watched.push_back(it.first); // what is known may be of the tuple's former connection
+  to_judge_.push_back(it.first);
 }
 
 void bypass_granter::note_forwarded(model::path_id path, const five_tuple& tuple) {
   if (!class_)
     return;
   auto& it = side_of(path, tuple.reversed());
-  if (std::exchange(it.second.has_sent, true))
-    return;
+  if (!std::exchange(it.second.has_sent, true))
+    judge_both(it);
+}
+
+void bypass_granter::judge_both(side_map::value_type& it) {
   judge(it);
   if (auto* other = other_side(it))
     judge(*other);
@@ -147,7 +151,7 @@ void bypass_granter::take(const std::vector<session_news::watched_entry>& entrie
       known = {};
     }
     it->second.entry = entry;
-    judge(*it);
+    judge_both(*it);
   }
 }
 
@@ -174,8 +178,8 @@ void bypass_granter::judge(side_map::value_type& it) {
     edits_.skipped.push_back(entry.original);
     getting_ready_.push_back(tuple);
   }
-  const bool is_granted = is_deserved && known.is_ready == side::readiness::yes;
   for (auto& each : known.askers) {
+    const bool is_granted = is_deserved && known.is_ready == side::readiness::yes && each.read <= reads_done_;
     if (std::exchange(each.has_grant, is_granted) == is_granted)
       continue;
     is_granted ? ++grants_ : --grants_;
@@ -187,17 +191,19 @@ void bypass_granter::judge(side_map::value_type& it) {
 void bypass_granter::flush() {
   tags_.reset();
   if (!edits_.watched.empty() || !edits_.unwatched.empty() || !edits_.skipped.empty())
-    owner_.table->edit(std::exchange(edits_, {}),
-                       guard_.posted<std::vector<bool>>(
-                           context_, [this, ready = std::exchange(getting_ready_, {})](const std::vector<bool>&) {
-                             for (const auto& tuple : ready)
-                               if (const auto it = sides_.find(tuple);
-                                   it != sides_.end() && it->second.is_ready == side::readiness::soon) {
-                                 it->second.is_ready = side::readiness::yes;
-                                 judge(*it);
-                               }
-                             flush();
-                           }));
+    owner_.table->edit(
+        std::exchange(edits_, {}),
+        guard_.posted<std::vector<bool>>(context_, [this, read = ++reads_, ready = std::exchange(getting_ready_, {}),
+                                                    asked = std::exchange(to_judge_, {})](const std::vector<bool>&) {
+          reads_done_ = read;
+          for (const auto& tuple : ready)
+            if (const auto it = sides_.find(tuple); it != sides_.end() && it->second.is_ready == side::readiness::soon)
+              it->second.is_ready = side::readiness::yes;
+          for (const auto& tuple : std::array{std::span{ready}, std::span{asked}} | std::views::join)
+            if (const auto it = sides_.find(tuple); it != sides_.end())
+              judge(*it);
+          flush();
+        }));
   for (auto at = leases_.begin(); at != leases_.end();) {
     auto& [edge, its] = *at;
     if (context_.now() >= its.ends)

@@ -59,6 +59,8 @@ private:
     lease* by = nullptr;
     std::uint64_t id = 0;
     model::path_id path = 0;
+    /// The first reading of the table that began after its question.
+    std::uint64_t read = 0;
     bool has_grant = false;
   };
   /// The packets that come to the instance with one tuple.
@@ -79,6 +81,7 @@ private:
   [[nodiscard]] side_map::value_type* other_side(const side_map::value_type& of);
   [[nodiscard]] bool deserves_grant(const side_map::value_type& it);
   void judge(side_map::value_type& it);
+  void judge_both(side_map::value_type& it);
   void ask(lease& by, const model::bypass_request::question& question);
   /// @param tells whether those edges have to hear of it.
   void drop_askers(side& of, bool tells, const auto& is_meant);
@@ -95,10 +98,10 @@ private:
   side_map sides_;
   /// These wait for flush().
   session_edits edits_;
-  std::vector<model::zoned_tuple> getting_ready_;
+  std::vector<model::zoned_tuple> getting_ready_, to_judge_;
   /// Read once for the calls before a flush().
   std::optional<model::tags_by_path> tags_;
-  std::uint64_t last_series_ = 0;
+  std::uint64_t last_series_ = 0, reads_ = 0, reads_done_ = 0;
   std::size_t grants_ = 0;
   callback_guard guard_;
 };

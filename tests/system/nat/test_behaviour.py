@@ -188,7 +188,7 @@ def test_a_scan_of_the_pool_costs_nobody_a_connection(lab):
 import random, socket, time
 one = socket.socket(type=socket.SOCK_DGRAM); one.bind(({SECOND!r}, 0)); print("scanning", flush=True)
 while True:
-    for _ in range(100): one.sendto(b"", (f"198.51.100.{{random.randrange(256)}}", random.randrange(1, 65536)))
+    for _ in range(100): one.sendto(b"", (f"198.51.100.{{random.randrange(16)}}", random.randrange(1, 65536)))
     time.sleep(0.02)
 """).expect("scanning")
     eventually(lambda: sum(count for what, count in lab.drops().items() if what.startswith("packet_in_policed")) > 500, "the scan is policed", 40)

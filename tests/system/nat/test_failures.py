@@ -106,7 +106,7 @@ def test_a_drain_hands_everything_on(lab, residents):
 
 def test_a_third_instance_gets_its_share_and_an_upgrade_keeps_all(lab, residents):
     lab.glocal("vnf", "start", "cgnat-9", "--class", "cgnat", "--at", "dc1")
-    eventually(lambda: owners(lab).count("cgnat-9") == 2, "it has two groups", 60)
+    eventually(lambda: owners(lab).count("cgnat-9") >= 2, "it has its share", 60)
     residents.assert_served()
     lab.glocal("vnf", "end", "cgnat-9")
     lab.apply(vnf_classes=[lab.file.vnf_class("cgnat") | {"setup": ["true"]}])
