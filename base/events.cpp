@@ -5,7 +5,7 @@
 
 namespace glocal {
 
-void event_journal::add(event_kind kind, bool is_problem, std::string text) {
+void event_journal::add(event_kind kind, bool is_problem, std::string text, std::string subject) {
   if (text.size() > max_text_bytes)
     text = text.substr(0, max_text_bytes - 3) + "...";
   const auto now = std::chrono::system_clock::now().time_since_epoch();
@@ -14,7 +14,7 @@ void event_journal::add(event_kind kind, bool is_problem, std::string text) {
   auto& events = by_kind_.at(static_cast<std::size_t>(kind));
   if (events.size() == kept_events)
     events.pop_front();
-  events.push_back({last_us_, kind, is_problem, std::move(text)});
+  events.push_back({last_us_, kind, is_problem, std::move(text), std::move(subject)});
   for (const auto& [who, tell] : followers_)
     tell(events.back());
 }
@@ -50,9 +50,9 @@ event_journal& process_events() {
   return journal;
 }
 
-void log_event(event_kind kind, spdlog::level::level_enum level, const std::string& text) {
+void log_event(event_kind kind, spdlog::level::level_enum level, const std::string& text, std::string subject) {
   spdlog::log(level, "{}", text);
-  process_events().add(kind, level >= spdlog::level::warn, text);
+  process_events().add(kind, level >= spdlog::level::warn, text, std::move(subject));
 }
 
 } // namespace glocal

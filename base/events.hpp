@@ -28,6 +28,8 @@ struct node_event {
   event_kind kind = event_kind::change;
   bool is_problem = false;
   std::string text;
+  /// What goes away by a problem, or is back by another event, such as "node dc1"; empty for all else.
+  std::string subject{};
 };
 
 class event_journal {
@@ -38,7 +40,7 @@ public:
   static constexpr std::size_t max_text_bytes = 500;
   using follower = std::function<void(const node_event&)>;
 
-  void add(event_kind kind, bool is_problem, std::string text);
+  void add(event_kind kind, bool is_problem, std::string text, std::string subject = {});
   /// Oldest first.
   [[nodiscard]] std::vector<node_event> kept() const;
 
@@ -60,6 +62,6 @@ private:
 [[nodiscard]] event_journal& process_events();
 
 /// Writes `text` to the log and, whatever the log's level is, to the timeline. From `warn` on it is a problem.
-void log_event(event_kind kind, spdlog::level::level_enum level, const std::string& text);
+void log_event(event_kind kind, spdlog::level::level_enum level, const std::string& text, std::string subject = {});
 
 } // namespace glocal

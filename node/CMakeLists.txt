@@ -4,6 +4,10 @@ glocal_test(process_test SOURCES process_test.cpp LINKS glocal_process)
 
 add_subdirectory(config)
 
+# Whether subscribers are served, from what the nodes say.
+glocal_folder(glocal_health health LINKS glocal_config nlohmann_json::nlohmann_json)
+glocal_test(health_test FOLDERS health LINKS glocal_health)
+
 # What nodes prove themselves with: certificates, tokens.
 glocal_library(glocal_credentials SOURCES credentials.cpp LINKS glocal_config glocal_tls)
 glocal_test(credentials_test SOURCES credentials_test.cpp LINKS glocal_credentials)
@@ -47,7 +51,7 @@ glocal_library(glocal_http
 glocal_folder(glocal_telemetry telemetry CAF LINKS glocal_config glocal_dpdk glocal_actors_edge nlohmann_json::nlohmann_json)
 glocal_folder(glocal_flow_listing flows LINKS glocal_http glocal_model glocal_store_api)
 glocal_test(flow_listing_test FOLDERS flows LINKS glocal_flow_listing)
-glocal_folder(glocal_api api CAF LINKS glocal_faults glocal_flow_listing glocal_telemetry glocal_http glocal_catalogue glocal_edge_node glocal_radius glocal_router glocal_actors_lisp)
+glocal_folder(glocal_api api CAF LINKS glocal_faults glocal_flow_listing glocal_health glocal_telemetry glocal_http glocal_catalogue glocal_edge_node glocal_radius glocal_router glocal_actors_lisp)
 glocal_fuzzer(store_requests_fuzz SOURCES api/store_requests_fuzz.cpp LINKS glocal_api)
 
 add_subdirectory(daemon)

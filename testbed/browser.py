@@ -11,7 +11,7 @@ from selenium.webdriver import Chrome, ChromeOptions
 from selenium.webdriver.chrome.service import Service
 
 from testbed.lab import Lab
-from testbed.waiting import eventually
+from testbed.waiting import Failure, eventually
 
 LAPTOP = {"width": 1366, "height": 768, "deviceScaleFactor": 1, "mobile": False}
 # The browser is to ask no host but the console.
@@ -46,6 +46,12 @@ class Page:
     def shows(self, selector: str, text: str = "") -> bool:
         return any(text in each for each in self.texts(selector))
 
+    def see(self, selector: str, text: str = "", timeout_s: float = 20) -> None:
+        try:
+            eventually(lambda: self.shows(selector, text), f"the page has {selector} with '{text}'", timeout_s)
+        except Failure as failure:
+            raise Failure(f"{failure}; it says: {self.texts('body')[0][:2000]}") from None
+
     def click(self, selector: str, text: str = "") -> None:
         """Waits for the first such element that has the text."""
         script = """const found = [...document.querySelectorAll(arguments[0])].find(e => e.textContent.includes(arguments[1]));
@@ -57,8 +63,19 @@ class Page:
         eventually(lambda: self.shows(selector), f"the page has {selector}")
         self.driver.find_element("css selector", selector).send_keys(keys)
 
+    def resize(self, width: int = LAPTOP["width"], height: int = LAPTOP["height"]) -> None:
+        self.driver.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", LAPTOP | {"width": width, "height": height})
+
     def save(self, file: pathlib.Path) -> None:
         self.driver.save_screenshot(str(file))
+
+    def shoot(self, name: str) -> None:
+        """With GLOCAL_SCREENSHOTS=DIR, saves the page there in both themes."""
+        if directory := os.environ.get("GLOCAL_SCREENSHOTS"):
+            for _ in range(2):
+                theme = self.driver.execute_script("return document.documentElement.dataset.theme")
+                self.save(pathlib.Path(directory, f"{name}-{theme}.png"))
+                self.click("button.theme")
 
 
 @contextlib.contextmanager

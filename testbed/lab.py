@@ -117,7 +117,7 @@ class Lab:
     def status(self) -> Entry:
         """`glocal status`, with its exit code as "exit". A node that does not answer, or a store that does not serve, is no failure."""
         shown = self.glocal("status", "-o", "json", check=False)
-        if shown.returncode not in (0, 1, 7):
+        if shown.returncode not in (0, 1, 5):
             raise Failure(f"glocal status: exit {shown.returncode}\n{shown.stderr}")
         return dict(json.loads(shown.stdout), exit=shown.returncode)
 

@@ -18,7 +18,6 @@ class Report:
     def __init__(self, stops_at_failure: bool = False) -> None:
         self._stops_at_failure = stops_at_failure
         self.checks: list[dict[str, object]] = []
-        self.known_failures: list[dict[str, object]] = []
         self.figures: dict[str, object] = {}
 
     @property
@@ -30,11 +29,6 @@ class Report:
         print(f"  {'ok  ' if holds else 'FAIL'}  {claim}  [{evidence}]", flush=True)
         if not holds and self._stops_at_failure:
             raise Failure(f"this does not hold: {claim} [{evidence}]")
-
-    def known_failure(self, claim: str, evidence: object, issue: str) -> None:
-        """A claim that does not hold, and will when the issue of this title is done."""
-        self.known_failures.append({"claim": claim, "evidence": evidence, "issue": issue})
-        print(f"  known failure  {claim}  [{evidence}]  until \"{issue}\"", flush=True)
 
     def check_eventually(self, holds: Callable[[], Found | None], claim: str, timeout_s: float = 20,
                          evidence: Callable[[Any], object] = str) -> Found:
@@ -48,9 +42,8 @@ class Report:
 
     def print_summary(self) -> None:
         width = max(map(len, self.figures), default=0)
-        known = f"; {len(self.known_failures)} known failures" if self.known_failures else ""
         print("\n" + "".join(f"  {name:<{width}}  {value}\n" for name, value in self.figures.items()))
-        print(f"{len(self.checks) - self.failed} of {len(self.checks)} checks hold{known}", flush=True)
+        print(f"{len(self.checks) - self.failed} of {len(self.checks)} checks hold", flush=True)
 
 
 def demo_parser(docstring: str | None) -> argparse.ArgumentParser:
@@ -86,6 +79,6 @@ def run_demo(scenario: Callable[[Lab, Report], object], options: argparse.Namesp
         sys.exit(130)
     report.print_summary()
     if options.json:
-        found = {"checks": report.checks, "known_failures": report.known_failures, "figures": report.figures}
+        found = {"checks": report.checks, "figures": report.figures}
         options.json.write_text(json.dumps(found, indent=1, default=str) + "\n")
     sys.exit(1 if report.failed else 0)

@@ -1,11 +1,11 @@
 # The programs are built into this folder of the build tree, so their folders have no CMakeLists.txt of their own.
 
 # What is shown, apart from where it comes from.
-set(views glocal/cells.cpp glocal/event_reader.cpp glocal/table.cpp glocal/actors/actor_rows.cpp glocal/actors/actors_view.cpp
-          glocal/flows/traffic_view.cpp glocal/flows/tuple_search.cpp glocal/store/fault_tolerance.cpp glocal/store/store_health.cpp
+set(views glocal/event_reader.cpp glocal/table.cpp glocal/actors/actor_rows.cpp glocal/actors/actors_view.cpp
+          glocal/flows/traffic_view.cpp glocal/flows/tuple_search.cpp
           glocal/trace/trace_text.cpp glocal/trace/trace_view.cpp)
-glocal_library(glocal_views SOURCES ${views} LINKS glocal_classify glocal_policy nlohmann_json::nlohmann_json)
-glocal_test(views_test FOLDERS glocal glocal/actors glocal/flows glocal/store glocal/trace LINKS glocal_views)
+glocal_library(glocal_views SOURCES ${views} LINKS glocal_classify glocal_health glocal_policy)
+glocal_test(views_test FOLDERS glocal glocal/actors glocal/flows glocal/trace LINKS glocal_views)
 
 set(lisp_views glocal/lisp/lisp_json.cpp glocal/lisp/lisp_packets.cpp glocal/lisp/lisp_query.cpp)
 glocal_library(glocal_lisp_views SOURCES ${lisp_views} LINKS glocal_views glocal_capture glocal_lisp glocal_overlay)
@@ -20,7 +20,7 @@ glocal_test(faults_test FOLDERS ../node/config/plans ../node/faults glocal/fault
 target_compile_definitions(faults_test PRIVATE GLOCAL_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 
 set(console_views glocal/console/console_access.cpp glocal/console/console_commands.cpp glocal/console/flow_query.cpp
-                  glocal/console/node_rates.cpp glocal/events/timeline.cpp)
+                  glocal/console/node_rates.cpp glocal/events/incidents.cpp glocal/events/timeline.cpp)
 glocal_library(glocal_console_views SOURCES ${console_views} LINKS glocal_http glocal_views)
 glocal_test(console_test FOLDERS glocal/console glocal/events LINKS glocal_console_views)
 add_subdirectory(console)

@@ -20,7 +20,7 @@ void instance_writer::write(const std::string& name, store::revision version, st
                           [this, name](const auto& done) {
                             if (done && done->front().ok())
                               log_event(event_kind::change, spdlog::level::info,
-                                        fmt::format("instance {} was removed", name));
+                                        fmt::format("instance {} was removed", name), "instance " + name);
                             instances_.settle(name, done ? "" : "the write to the store failed");
                           });
   }

@@ -75,7 +75,7 @@ def long_history(lab: Lab, report: Report) -> None:
         began = time.monotonic()
         said = who().stdout
         times.append(time.monotonic() - began)
-    report.check(f"user{HOLDERS - 1}" in said, "the last holder is named")
+    report.check(f"user{HOLDERS - 1}" in said, "the last holder is named", said.splitlines()[-1])
     report.figure(f"`nat who` among {CHANGES} pools and {HOLDERS} holders (aim: 0.1 s)", f"{statistics.median(times):.3f} s")
 
 

@@ -2,6 +2,27 @@
 groups:
   - name: glocal
     rules:
+      - alert: GlocalSubscribersNotServed
+        expr: max(glocal_cluster_health{state="failing"}) == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Some subscribers are not served"
+          description: "See glocal status."
+      - alert: GlocalHealthUnknown
+        expr: min(glocal_cluster_health{state="unknown"}) == 1 or absent(glocal_cluster_health)
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "It can't be told whether subscribers are served"
+          description: "See glocal status, and check that Prometheus reaches the MANO nodes."
+      - alert: GlocalClusterDegraded
+        expr: max(glocal_cluster_health{state="degraded"}) == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster has lost a redundancy"
+          description: "See glocal status."
       - alert: GlocalNodeDown
         expr: up{job="glocal"} == 0
         for: 1m

@@ -12,7 +12,8 @@ nlohmann::json node_event_json(const node_event& event) {
   return {{"time_us", event.time_us},
           {"kind", event_kind_names.at(static_cast<std::size_t>(event.kind))},
           {"problem", event.is_problem},
-          {"text", event.text}};
+          {"text", event.text},
+          {"subject", event.subject}};
 }
 
 } // namespace

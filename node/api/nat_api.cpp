@@ -1,6 +1,7 @@
 #include "node/api/nat_api.hpp"
 
 #include "actors/edge/shared/nat_class.hpp"
+#include "dataplane/southbound/port_config.hpp"
 #include "node/api/body_fields.hpp"
 #include "node/api/catalogue_store.hpp"
 #include "node/api/nat_history.hpp"

@@ -2,6 +2,7 @@
 
 #include "actors/edge/shared/nat_class.hpp"
 #include "actors/model/catalogue_keys.hpp"
+#include "actors/model/keys.hpp"
 #include "node/api/catalogue_store.hpp"
 #include "node/api/set_api.hpp"
 

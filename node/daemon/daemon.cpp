@@ -11,6 +11,7 @@
 #include "node/api/edge_api.hpp"
 #include "node/api/event_api.hpp"
 #include "node/api/fault_api.hpp"
+#include "node/api/health_exchange.hpp"
 #include "node/api/instance_api.hpp"
 #include "node/api/packet_api.hpp"
 #include "node/api/packet_trace.hpp"
@@ -113,6 +114,7 @@ struct daemon::parts {
   /// Names of actors that are in the tree and may not run yet.
   std::vector<std::string> starting;
   std::unique_ptr<rate_sampler> rates;
+  std::optional<health_exchange> health;
   std::unique_ptr<http_api> api;
 
   /// As those see it who read and watch: an etcd has one history.
@@ -132,6 +134,7 @@ struct daemon::parts {
 
 daemon::parts::~parts() {
   api.reset();
+  health.reset();
   rates.reset();
   for (auto* actor : {&top, &context.transport.router}) {
     if (*actor && !runtime::stop_and_wait(*system, *actor, stop_patience)) {
@@ -267,6 +270,7 @@ expected<void, std::string> daemon::parts::start_api(std::optional<tcp_access> o
   add_edge_api(handlers, {*system, context.transport}, config, rights);
   add_event_api(handlers);
   add_packet_trace(handlers, *system, std::move(traced));
+  health.emplace(*system, context.transport, config, handlers);
   rights.restrict_management(handlers);
   api = std::make_unique<http_api>(context.options.run_dir / (self.name + ".sock"), std::move(handlers),
                                    std::move(over_tcp));
@@ -373,7 +377,7 @@ expected<std::unique_ptr<daemon>, std::string> daemon::start(const cluster_confi
     if (reason != caf::exit_reason::user_shutdown)
       on_failure(runtime::describe(reason));
   });
-  log_event(event_kind::health, spdlog::level::info, fmt::format("node {} is up", name));
+  log_event(event_kind::health, spdlog::level::info, fmt::format("node {} is up", name), "node " + name);
   return std::unique_ptr<daemon>{new daemon{std::move(made)}};
 }
 

@@ -8,6 +8,7 @@
 #include "base/random.hpp"
 #include "dataplane/dpdk/pci_device.hpp"
 #include "dataplane/dpdk/port.hpp"
+#include "node/api/hindsight_api.hpp"
 #include "node/api/lisp_api.hpp"
 #include "node/api/router_api.hpp"
 #include "node/api/set_api.hpp"
@@ -174,6 +175,7 @@ expected<void, std::string> edge_role::open(std::shared_ptr<realtime_threads> re
     devices.insert(ports.switch_link);
   dataplane::port::prepare(devices);
   auto wanted = lcore_config_of(config, self, node_.options.run_dir);
+  wanted.tables.notes_drops_in = drops_ = std::make_shared<dataplane::drop_log>();
   wanted.tables.secrets = actors::kept_secrets(secret_file_of(node_));
   wanted.realtime = std::move(realtime);
   wanted.cpus = lcore_cpus_;
@@ -367,6 +369,7 @@ void edge_role::add_api(api_handlers& to) const {
     return api_answer{200, nlohmann::json{{"instance", named->second}, {"node", node}, {"log", *log}}.dump(
                                -1, ' ', false, nlohmann::json::error_handler_t::replace)};
   };
+  add_hindsight_api(to, drops_, kept_->decisions);
   add_router_api(to, node_.self, routers_);
   add_nat_report(to, node_.self.name, drivers_);
   add_edge_set_api(to, sets_);

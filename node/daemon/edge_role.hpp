@@ -76,6 +76,7 @@ private:
   std::unique_ptr<dataplane::eal> environment_;
   std::shared_ptr<host_filter> filter_;
   std::shared_ptr<vnf_drivers> drivers_;
+  std::shared_ptr<dataplane::drop_log> drops_;
   std::shared_ptr<edge_routers> routers_;
   /// Its threads call the store client, so close() ends them while the actor system is there.
   std::shared_ptr<set_followers> sets_;

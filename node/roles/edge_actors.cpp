@@ -206,6 +206,7 @@ std::vector<runtime::child_spec> edge_children(edge_surroundings in) {
     actors::edge_controller_settings settings;
     settings.traces = here->kept.traces;
     settings.sets = here->kept.sets;
+    settings.decisions = here->kept.decisions;
     settings.left_rows = here->kept.left_rows;
     settings.reserve = here->kept.reserve;
     settings.tenants =

@@ -2,6 +2,7 @@
 // The actors of one edge, as its cluster file wants them: the same on a running node and in a replay.
 
 #include "actors/edge/sessions/session_rules.hpp"
+#include "actors/edge/shared/decision_log.hpp"
 #include "actors/edge/shared/edge_offers.hpp"
 #include "actors/edge/shared/edge_sets.hpp"
 #include "actors/edge/shared/left_rows.hpp"
@@ -42,6 +43,7 @@ struct edge_memory {
   std::shared_ptr<actors::left_rows> left_rows = std::make_shared<actors::left_rows>();
   std::shared_ptr<actors::edge_offers> offers = std::make_shared<actors::edge_offers>();
   std::shared_ptr<actors::edge_sets> sets = std::make_shared<actors::edge_sets>();
+  std::shared_ptr<actors::decision_log> decisions = std::make_shared<actors::decision_log>();
   std::shared_ptr<actors::path_tags> tags;
   std::shared_ptr<actors::flow_reserve> reserve;
 };

@@ -2,6 +2,7 @@
 
 #include "base/hash.hpp"
 #include "node/config/config_routing.hpp"
+#include "node/config/shared_attachments.hpp"
 
 #include <algorithm>
 #include <string>
@@ -80,15 +81,9 @@ bool is_one_of_borders(const cluster_config& config, const node_config& self, co
 
 std::set<std::string> alternatives_to(const cluster_config& config, const node_config& self,
                                       const attachment_config& attachment) {
-  const std::set<ip_prefix> own{attachment.prefixes.begin(), attachment.prefixes.end()};
-  const bool is_border = attachment.is_border();
   std::set<std::string> out;
-  for (const auto& node : config.nodes)
-    for (const auto& there : node.attachments)
-      if (node.name != self.name && there.tenant == attachment.tenant &&
-          ((is_border && there.is_border()) ||
-           std::ranges::any_of(there.prefixes, [&](const auto& prefix) { return own.contains(prefix); })))
-        out.insert(node.name);
+  for (const auto& [node, there] : attachments_beside(config, self, attachment))
+    out.insert(node->name);
   return out;
 }
 

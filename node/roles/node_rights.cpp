@@ -15,6 +15,7 @@
 #include "actors/state/resolver_protocol.hpp"
 #include "actors/store/shared/names.hpp"
 #include "node/refusals.hpp"
+#include "node/roles/health_messages.hpp"
 #include "store/api/own_lease.hpp"
 #include "store/protocol/codec.hpp"
 
@@ -146,6 +147,8 @@ bool node_rights::may_send(const std::string& node, std::string_view actor, std:
   if ((kind == actors::bypass_kind::request && actor.starts_with("edge/") && actor.ends_with("/sessions")) ||
       (kind == actors::bypass_kind::news && actor.starts_with("edge/") && actor.ends_with("/switch")))
     return is_among(roles_of(node), role::edge); // news count only from the edge that was asked
+  if (actor == health_reporter_name)
+    return is_among(roles_of(node), role::mano);
   // Orders to an edge's actors run commands there. The store's other actors, its clients too, believe what they hear.
   return is_among(roles_of(node), actor.starts_with("edge/") ? role::mano : role::store);
 }

@@ -4,6 +4,7 @@
 #include "actors/edge/shared/bypass_messages.hpp"
 #include "actors/edge/vnf/vnf_host.hpp"
 #include "actors/state/resolver_protocol.hpp"
+#include "node/roles/health_messages.hpp"
 #include "runtime/transport/frame.hpp"
 #include "store/protocol/codec.hpp"
 
@@ -51,6 +52,8 @@ std::string kind_name(std::uint16_t kind) {
   case actors::central_kind::answer: return "edge.chain_answer";
   case actors::resolver_kind::request: return "edge.resolver_request";
   case actors::resolver_kind::reply: return "edge.resolver_reply";
+  case health_kind::question: return "inspect.health_question";
+  case health_kind::report: return "inspect.health_report";
   default: break;
   }
   char text[8];

@@ -42,6 +42,11 @@ namespace {
 
 constexpr std::string_view hidden = "(not shown)";
 
+/// What it has last said of itself may be out of date then.
+bool is_stalled(const actor_record& actor) {
+  return actor.oldest_wait >= std::chrono::seconds{2};
+}
+
 /// An actor's state in a word, or the beginning of its own words; empty when it has none.
 std::string brief_state(const actor_record& actor) {
   // Some actors name their entries after nodes or instances, which may be called "ready" too.
@@ -126,12 +131,20 @@ json edge_status(const status_sources& sources, const std::vector<actor_record>&
     for (const auto* key : {"lost_sets", "missing_sets", "out_of_meters"})
       out[key] = watcher->state.get<runtime::state_list>(key);
   all_ready("secret keeper", false);
-  all_ready("locator keeper", false);
+  for (const auto* keeper : all_ready("locator keeper", false)) {
+    for (const auto* key : {"draining", "cut_off"})
+      out[key] = keeper->state.flag(key);
+    for (const auto* key : {"unusable", "silent_edges"})
+      out[key] = keeper->state.get<runtime::state_list>(key);
+  }
+  out["services_refusing"] = json::array();
   json unserved = json::array();
   std::uint64_t decided = 0, adopted = 0, cached = 0, refused = 0;
   for (const auto* module : all_ready("service module", false)) {
     if (!module->state.flag("removed") && !module->state.flag("has_instances"))
       unserved.push_back(module->state.text("service"));
+    if (module->state.flag("refuses"))
+      out["services_refusing"].push_back(module->state.text("service"));
     decided += module->state.number("decided");
     adopted += module->state.number("adopted");
     cached += module->state.number("cached");
@@ -148,6 +161,7 @@ json edge_status(const status_sources& sources, const std::vector<actor_record>&
     out["instances"].push_back({{"name", monitor->state.text("instance")},
                                 {"class", monitor->state.text("class")},
                                 {"healthy", monitor->state.flag("healthy")},
+                                {"problem", monitor->state.text("problem")},
                                 {"flows", monitor->state.number("flows")},
                                 {"packets", monitor->state.number("packets")}});
   out["ready"] = ready;
@@ -208,6 +222,7 @@ json mano_status(const actor_record& mano) {
           {"instances", mano.state.text("instances")},
           {"problems", problems},
           {"starting", starting},
+          {"outdated", mano.state.get<runtime::state_list>("outdated")},
           {"ready", is_ready(mano)}};
 }
 
@@ -253,6 +268,11 @@ json node_status(const status_sources& sources, const std::vector<actor_record>&
   const auto uptime = std::chrono::duration<double>(std::chrono::steady_clock::now() - sources.started).count();
   json out{{"node", sources.self.name}, {"roles", roles},    {"pid", ::getpid()}, {"uptime_s", uptime},
            {"version", GLOCAL_VERSION}, {"peers", peer_list}};
+  out["stalled"] = json::array();
+  for (const auto& each : records)
+    if (is_stalled(each))
+      out["stalled"].push_back(
+          {{"name", each.name}, {"for_s", std::chrono::floor<std::chrono::seconds>(each.oldest_wait).count()}});
   bool ready = true;
   if (sources.counters != nullptr) {
     out["edge"] = edge_status(sources, records);
@@ -333,7 +353,11 @@ std::string actors_text(const std::vector<actor_record>& records, const actors_w
     const bool answered = record.state_age.count() >= 0;
     if (which.with_state)
       one.add("state_age_s", answered ? std::optional<double>{seconds(record.state_age)} : std::nullopt);
-    one.add("state_brief", answered ? brief_state(record) : "no answer");
+    if (is_stalled(record))
+      one.add("stalled", true);
+    one.add("state_brief", is_stalled(record) ? fmt::format("stalled for {:.0f} s", seconds(record.oldest_wait))
+                           : answered         ? brief_state(record)
+                                              : "no answer");
     if (which.with_state) {
       object_writer state = one.object("state");
       for (const auto& [key, value] : record.state)

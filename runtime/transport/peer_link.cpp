@@ -273,7 +273,8 @@ void peer_link::connected(std::shared_ptr<peer_connection> via, std::uint64_t wi
     backoff_ = {};
     suspected_ = false;
     suspicion_.restart(context_.now());
-    ++stats_.connects;
+    if (++stats_.connects > 1)
+      process_events().add(event_kind::health, false, "connected to node " + node_ + " again", "node " + node_);
     if (!backlog_.empty())
       due = via->append(std::exchange(backlog_, {}));
     spdlog::info("router/{}: connected to {}", context_.self.node, node_);
@@ -304,7 +305,7 @@ void peer_link::end_connection(const std::string& reason, state next) {
       spdlog::warn("router/{}: {} {}: {}", context_.self.node, was_up ? "lost peer" : "can't reach peer", node_,
                    reason);
     if (next == state::down && was_up)
-      process_events().add(event_kind::health, true, "lost the connection to node " + node_);
+      process_events().add(event_kind::health, true, "lost the connection to node " + node_, "node " + node_);
     if (was_up)
       code = transport_errc::peer_gone;
     if (state_ != state::stopped)
@@ -661,11 +662,12 @@ void peer_link::judge(time_point now) {
   if (suspect) {
     spdlog::warn("router/{}: peer {} suspected down: no heartbeat for {} ms", context_.self.node, node_,
                  std::chrono::duration_cast<std::chrono::milliseconds>(now - suspicion_.last_seen()).count());
-    process_events().add(event_kind::health, true, "node " + node_ + " is suspected down: its heartbeats have stopped");
+    process_events().add(event_kind::health, true, "node " + node_ + " is suspected down: its heartbeats have stopped",
+                         "node " + node_);
     context_.tell_router(peer_suspect_atom_v, node_);
   } else if (state_ == state::up) {
     spdlog::info("router/{}: peer {} is responding again", context_.self.node, node_);
-    process_events().add(event_kind::health, false, "node " + node_ + " is responding again");
+    process_events().add(event_kind::health, false, "node " + node_ + " is responding again", "node " + node_);
     context_.tell_router(peer_trusted_atom_v, node_);
   }
 }

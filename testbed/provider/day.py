@@ -9,7 +9,6 @@ from dataclasses import dataclass
 from testbed import ClusterFile, Failure, Lab, eventually
 from testbed.provider import records
 from testbed.provider.forbidden import Counter, Knocking
-from testbed.provider.known_failures import issue_of
 from testbed.provider.network import ADULT, DELEGATED, DELEGATOR, GOOD, MALICIOUS, SUBSCRIBER, Addresses, await_whole, public_address
 from testbed.provider.status import StatusWatch
 from testbed.provider.traffic import Traffic
@@ -24,8 +23,8 @@ DEBTOR = Addresses("10.1.0.12", "2001:db8:100::12")
 SAVER = Addresses("10.1.0.13", "2001:db8:100::13")
 # A site that events block and open again.
 NEWS = Addresses("192.0.2.77", "2001:db8:f::77")
-# No outcome is judged by its time: this only ends the wait for one that does not come. A known failure is waited for briefly.
-TIMEOUT_S, KNOWN_TIMEOUT_S = 40, 3
+# No outcome is judged by its time: this only ends the wait for one that does not come.
+TIMEOUT_S = 40
 PORTS_PER_VISIT = 5000
 # Younger connections need not outlive their function.
 SESSION_AGE_S = 2
@@ -114,15 +113,12 @@ class Day:
     def show(self, what: str, value: str) -> None:
         self._report.figure(what, value)
 
-    def _timeout_s(self, check: str) -> float:
-        return KNOWN_TIMEOUT_S if issue_of(check, self._event) else TIMEOUT_S
-
     def _check_traffic(self, hosts: Iterable[str], since: float) -> None:
         for host in hosts:
             check = f"new flows of {host} are answered"
-            self.find(check, self.traffic[host].await_outcome(True, since, self._timeout_s(check)))
+            self.find(check, self.traffic[host].await_outcome(True, since, TIMEOUT_S))
             check = f"connections of {host} live"
-            self.find(check, self.traffic[host].broken_connections(self._timeout_s(check)))
+            self.find(check, self.traffic[host].broken_connections(TIMEOUT_S))
 
     def _check_forbidden(self) -> None:
         for check, counter in self.forbidden.items():
@@ -131,7 +127,8 @@ class Day:
     def _check_public_addresses(self) -> None:
         seen = {(probe.source, probe.seen_as) for probe in self.traffic["subscriber"].probes if probe.seen_as}
         self.find("subscribers have their public addresses",
-                  [f"{source} had {as_seen}" for source, as_seen in seen if as_seen != (source if ":" in source else public_address(source))])
+                  [f"{source} had {as_seen}" for source, as_seen in seen
+                   if as_seen != (source if ":" in source else public_address(source))])
 
     def _check_both_nats(self) -> None:
         def idle() -> list[str]:
@@ -145,9 +142,7 @@ class Day:
         held = [check for check, problems in self._findings.items() if not problems]
         for check, problems in self._findings.items():
             evidence = "; ".join(problems[:3]) + (f"; {len(problems) - 3} more" if problems[3:] else "")
-            if problems and (issue := issue_of(check, self._event)):
-                self._report.known_failure(f"{self._event}: {check}", evidence, issue)
-            elif problems:
+            if problems:
                 self._report.check(False, f"{self._event}: {check}", evidence)
         self._report.check(held, self._event, f"{len(held)} of {len(self._findings)} checks hold")
         self._findings.clear()

@@ -354,7 +354,7 @@ int main(int argc, char** argv) {
       sub->add_option("--simulate", simulated, "show what would happen to this packet; nothing is sent or changed")
           ->option_text("PACKET");
   live_option->excludes(simulate_option);
-  sub->add_option("--at,--node", following.at, "the edge to trace at; default for --live: all edges")
+  sub->add_option("--at,--node", following.at, "the edge to trace at; default: all, or that of the packet's source")
       ->option_text("EDGE");
   sub->add_option("--port", following.port, "with --simulate: the ingress port; default: the source's attachment")
       ->option_text("NAME")

@@ -325,6 +325,8 @@ void packet_simulator::verdict(foretelling& about, const std::string& result, co
   last.node = node;
   if (!reason.empty())
     last.fields.push_back({"reason", reason});
+  else if (result == "delivered" && std::ranges::contains(about.entries, "hop", &trace_entry::what))
+    last.fields.push_back({"reason", std::string{"unless a function drops it"}});
   about.entries.push_back(std::move(last));
   about.promise.deliver(foretold_walk{std::move(about.entries)});
 }

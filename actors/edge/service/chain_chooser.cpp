@@ -158,6 +158,15 @@ void chain_chooser::when_down(const std::string& vnf_class, model::fallback rule
     refresh(vnf_class);
 }
 
+bool chain_chooser::lacks_candidate() const {
+  return std::ranges::any_of(classes_, [this](const std::string& vnf_class) {
+    const auto known = digests_.find(vnf_class);
+    const auto is_reached = [this](const auto& each) { return !unreachable_.contains(each.node); };
+    return !optional_.contains(vnf_class) &&
+           (known == digests_.end() || std::ranges::none_of(known->second.candidates, is_reached));
+  });
+}
+
 void chain_chooser::unreachable(std::set<std::string> edges) {
   if (edges == unreachable_)
     return;

@@ -59,6 +59,8 @@ public:
   /// Whether the subscriber's address chooses the class's instance, in the place of the policy.
   void per_subscriber(const std::string& vnf_class, bool is_so);
   [[nodiscard]] bool is_per_subscriber(const std::string& vnf_class) const { return rings_.contains(vnf_class); }
+  /// Whether a class of the chain has no candidate here, and can't be gone without.
+  [[nodiscard]] bool lacks_candidate() const;
   /// Edges that do not answer this one: their instances are no candidates here, whatever is published.
   void unreachable(std::set<std::string> edges);
   /// A newer measurement between two edges.

@@ -370,6 +370,7 @@ void edge_controller::start_module(const std::string& name, const service_bindin
   service_module_settings settings;
   settings.traces = settings_.traces;
   settings.sets = settings_.sets;
+  settings.decisions = settings_.decisions;
   settings.left_rows = settings_.left_rows;
   settings.reserve = settings_.reserve;
   settings.is_on_demand = are_modules_on_demand_;

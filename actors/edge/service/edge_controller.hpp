@@ -14,6 +14,7 @@
 #include "actors/catalogue/service_memory.hpp"
 #include "actors/edge/service/chain_classes.hpp"
 #include "actors/edge/service/former_leases.hpp"
+#include "actors/edge/shared/decision_log.hpp"
 #include "actors/edge/shared/edge_sets.hpp"
 #include "actors/edge/shared/left_rows.hpp"
 #include "actors/edge/shared/messages.hpp"
@@ -81,6 +82,7 @@ struct edge_controller_settings {
   // The node's, which outlive the actor, and which its modules get. None is null.
   std::shared_ptr<trace_book> traces = std::make_shared<trace_book>();
   std::shared_ptr<edge_sets> sets = std::make_shared<edge_sets>();
+  std::shared_ptr<decision_log> decisions = std::make_shared<decision_log>();
   std::shared_ptr<actors::left_rows> left_rows = std::make_shared<actors::left_rows>();
   /// Filled by the controller, between its other work.
   std::shared_ptr<flow_reserve> reserve = std::make_shared<flow_reserve>(0);

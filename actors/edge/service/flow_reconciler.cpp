@@ -189,7 +189,8 @@ void flow_reconciler::note_cut_off() {
   log_event(
       event_kind::failover, spdlog::level::warn,
       fmt::format("service {}: the store does not answer; new flows are decided provisionally and published later",
-                  context_.settings.service.name));
+                  context_.settings.service.name),
+      "the store for service " + context_.settings.service.name);
   last_failure_ = context_.now();
 }
 
@@ -371,7 +372,8 @@ void flow_reconciler::settle(const connection_key& of, const expected<store::op_
     is_cut_off_ = false;
     log_event(event_kind::health, spdlog::level::info,
               fmt::format("service {}: the store answers again; new flows are no longer decided provisionally",
-                          context_.settings.service.name));
+                          context_.settings.service.name),
+              "the store for service " + context_.settings.service.name);
   }
   if (known != nullptr) {
     const auto winner = model::decode<model::flow_record>(result->found->value);

@@ -88,6 +88,7 @@ void locator_keeper::follow_offers() {
   if (!knows_order_ || !standing.is_ready)
     return;
   is_begun_ = true;
+  tell_of_attachments();
   std::map<std::string, std::string> wanted;
   for (const auto& [eid, own] : own_locators_of(settings_.attachments, settings_.offers->attachments(), standing)) {
     auto key = model::keys::locator(eid.first, eid.second, settings_.node);
@@ -100,6 +101,22 @@ void locator_keeper::follow_offers() {
   for (const auto& [key, withdrawn] : std::exchange(wanted_, std::move(wanted)))
     outdated_.insert(key);
   write_some();
+}
+
+/// Not before it has been usable: each BGP session begins as down.
+void locator_keeper::tell_of_attachments() {
+  for (const auto& [name, offer] : settings_.offers->attachments()) {
+    auto causes = causes_in(offer.v4);
+    causes.merge(causes_in(offer.v6));
+    causes.erase("VRRP backup");
+    if (!causes.empty() && !was_usable_.contains(name))
+      continue;
+    if (std::exchange(was_usable_.try_emplace(name, true).first->second, causes.empty()) == causes.empty())
+      continue;
+    const auto subject = fmt::format("attachment {} of {}", name, settings_.node);
+    log_event(event_kind::health, causes.empty() ? spdlog::level::info : spdlog::level::warn,
+              subject + (causes.empty() ? " is usable again" : " is not usable: " + *causes.begin()), subject);
+  }
 }
 
 void locator_keeper::write_some() {

@@ -47,6 +47,7 @@ private:
   void follow_order(const store::watch_event& event);
   void follow_offers();
   /// One batch at a time, so that no row overtakes a later one.
+  void tell_of_attachments();
   void write_some();
   void report_drain();
   void look_later();
@@ -59,6 +60,8 @@ private:
   /// Encoded, by key; and the keys whose rows may be otherwise.
   std::map<std::string, std::string> wanted_;
   std::set<std::string> outdated_;
+  /// By attachment, as the timeline was last told.
+  std::map<std::string, bool> was_usable_;
   bool knows_order_ = false, is_begun_ = false, is_writing_ = false, is_look_due_ = false;
   /// Version of the order to drain; 0: there is none. What the store was last told of it.
   store::revision order_ = 0;

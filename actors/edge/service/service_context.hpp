@@ -5,6 +5,7 @@
 // Threading: used only from within the module's actor.
 
 #include "actors/edge/service/chain_classes.hpp"
+#include "actors/edge/shared/decision_log.hpp"
 #include "actors/edge/shared/edge_sets.hpp"
 #include "actors/edge/shared/flow_memory.hpp"
 #include "actors/edge/shared/left_rows.hpp"
@@ -51,6 +52,7 @@ struct service_module_settings {
   std::shared_ptr<const edge_sets> sets = std::make_shared<edge_sets>();
   std::shared_ptr<actors::left_rows> left_rows = std::make_shared<actors::left_rows>();
   std::shared_ptr<flow_reserve> reserve = std::make_shared<flow_reserve>(0);
+  std::shared_ptr<decision_log> decisions = std::make_shared<decision_log>();
 };
 
 struct service_context {

@@ -162,10 +162,11 @@ void service_module::decide(const packet_in_batch& batch) {
       continue;
     }
     chain_chooser::explanation why;
-    auto chain = chooser_.choose(packet.tenant, packet.tuple, now, packet.trace != 0 ? &why : nullptr, egress);
+    auto* const explained = packet.trace != 0 || settings_.decisions->wants(now) ? &why : nullptr;
+    auto chain = chooser_.choose(packet.tenant, packet.tuple, now, explained, egress);
     note_script_error(chooser_.script_error());
     if (chain && chooser_.has_class_per_subscriber())
-      keep_subscriber(packet, *chain, packet.trace != 0 ? &why : nullptr);
+      keep_subscriber(packet, *chain, explained);
     if (chain)
       propose({.packet = packet,
                .hash = hashes_[i],
@@ -307,8 +308,9 @@ void service_module::refuse_for_class(const dataplane::packet_in& packet, const 
 }
 
 void service_module::propose(proposed_flow flow, chain_chooser::explanation& why, decisions& out) {
+  const bool is_explained = flow.packet.trace != 0 || !why.reason.empty();
   const bool is_placed =
-      paths_.nats().place(flow.chain, flow.packet.tuple.source, flow.packet.trace != 0 ? &why.reason : nullptr);
+      paths_.nats().place(flow.chain, flow.packet.tuple.source, is_explained ? &why.reason : nullptr);
   if (!is_placed || (flow.translated && !nat_placement::crosses_nat(flow.chain))) {
     chooser_.forget(flow.chain);
     return out.answers.refusals.push_back(
@@ -317,6 +319,11 @@ void service_module::propose(proposed_flow flow, chain_chooser::explanation& why
   paths_.fit(flow.chain, flow.packet, why, true);
   if (flow.packet.trace != 0)
     tracer_.note_choice(flow.packet, paths_.own_path(0, flow.chain).instances, why);
+  if (is_explained)
+    settings_.decisions->add({flow.packet.tenant, flow.packet.tuple, clock().now().time_since_epoch(),
+                              paths_.own_path(0, flow.chain).instances, why.reason,
+                              why.classes | std::views::join | std::views::filter(&weighed_candidate::drawn) |
+                                  std::ranges::to<std::vector>()});
   // One that has no path to take waits for the store: else nothing might ever ask it again.
   if (flows_.is_cut_off() && !flow.translated && decide_provisionally(flow, out.answers))
     return;
@@ -603,6 +610,7 @@ runtime::state_entries service_module::state_summary() const {
           {"removed", settings_.service.matches.empty()},
           {"ready", ready()},
           {"has_instances", candidates_.has_candidates()},
+          {"refuses", ready() && !settings_.service.matches.empty() && !is_central() && chooser_.lacks_candidate()},
           {"packet_ins", tally_.packet_ins},
           {"cached", tally_.cached},
           {"decided", tally_.decided},

@@ -62,6 +62,8 @@ void session_holder::look(const holder_view& view) {
   owner_.paths.clear();
   for (const auto& [id, known] : view.paths)
     owner_.paths.emplace(id, known->path.tenant);
+  if (view.vnf_class != nullptr)
+    owner_.pool = view.vnf_class->nat;
   look_at_bypass(view);
   if (!closed_at_ && (!is_restored_ || start_))
     look_at_start(view);

@@ -192,6 +192,20 @@ std::string session_writer::lent_key(const model::session& row) const {
                                                               : std::string{};
 }
 
+/// Of a restored entry, whose tuple the switch may not have seen yet. Both ends of a hairpin would name one row.
+std::optional<model::translation> session_writer::translation_of(const known_entry& its) const {
+  const auto& row = its.row;
+  if (!its.is_restored || !row.entry.is_translated())
+    return std::nullopt;
+  auto inner = row.entry.original.tuple, outer = row.entry.reply.tuple;
+  if (owner_.pool && outer.canonical() == row.flow.canonical() && !owner_.pool->has_address(inner.source))
+    std::swap(inner, outer); // it was begun from outside
+  if (inner.canonical() != row.flow.canonical())
+    return std::nullopt;
+  return model::translation{owner_.instance.name, context_.settings.node, row.path,
+                            row.tenant,           outer.reversed(),       inner};
+}
+
 void session_writer::publish(const known_entry& its) {
   const auto& row = its.row;
   if (row.path == 0)
@@ -202,11 +216,8 @@ void session_writer::publish(const known_entry& its) {
     rows_.put(store::table::sessions, key, value);
   rows_.put(store::table::sessions, model::keys::session(owner_.instance.name, row.tenant, row.entry.original.tuple),
             std::move(value));
-  if (!its.is_restored || !row.entry.is_translated() || row.entry.original.tuple.canonical() != row.flow.canonical())
-    return;
-  const model::translation made{owner_.instance.name, context_.settings.node,           row.path,
-                                row.tenant,           row.entry.reply.tuple.reversed(), row.entry.original.tuple};
-  rows_.put(store::table::translations, model::keys::flow(row.tenant, made.translated), model::encode(made));
+  if (const auto made = translation_of(its))
+    rows_.put(store::table::translations, model::keys::flow(row.tenant, made->translated), model::encode(*made));
 }
 
 void session_writer::withdraw(const known_entry& its) {
@@ -218,8 +229,8 @@ void session_writer::withdraw(const known_entry& its) {
   if (const auto key = lent_key(row); !key.empty())
     rows_.erase(store::table::sessions, key);
   rows_.erase(store::table::sessions, model::keys::session(owner_.instance.name, row.tenant, row.entry.original.tuple));
-  if (its.is_restored)
-    rows_.erase(store::table::translations, model::keys::flow(row.tenant, row.entry.reply.tuple));
+  if (const auto made = translation_of(its))
+    rows_.erase(store::table::translations, model::keys::flow(row.tenant, made->translated));
 }
 
 void session_writer::after_storing(std::function<void()> then) {

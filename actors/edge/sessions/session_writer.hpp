@@ -26,6 +26,8 @@ struct session_owner {
   std::map<model::path_id, model::tenant_id> paths{};
   /// Its class says `bypass: marked`.
   bool grants_by_mark = false;
+  /// Of a carrier-grade NAT.
+  std::optional<model::nat_pool> pool{};
 };
 
 class session_writer {
@@ -82,6 +84,7 @@ private:
   void take(const std::vector<model::connection>& asked, const std::vector<std::vector<found_flow>>& found);
   [[nodiscard]] const found_flow* choose(const model::connection& entry, const std::vector<found_flow>& among,
                                          const model::tags_by_path& tags) const;
+  [[nodiscard]] std::optional<model::translation> translation_of(const known_entry& its) const;
   void publish(const known_entry& its);
   void withdraw(const known_entry& its);
   /// Empty when no other instance could make its translation.

@@ -403,12 +403,14 @@ void link_prober::look() {
 void link_prober::note_silent(std::set<std::string> silent) {
   for (const auto& node : silent)
     if (!silent_.contains(node))
-      log_event(event_kind::failover, spdlog::level::warn,
-                fmt::format("edge {} is unreachable: it does not answer link probes, so new flows avoid its instances",
-                            node));
+      log_event(
+          event_kind::failover, spdlog::level::warn,
+          fmt::format("edge {} is unreachable: it does not answer link probes, so new flows avoid its instances", node),
+          "edge " + node);
   for (const auto& node : silent_)
     if (!silent.contains(node))
-      log_event(event_kind::health, spdlog::level::info, fmt::format("edge {} is reachable again", node));
+      log_event(event_kind::health, spdlog::level::info, fmt::format("edge {} is reachable again", node),
+                "edge " + node);
   const bool has_found_one = !std::ranges::includes(silent, silent_);
   silent_ = std::move(silent);
   for (auto& [node, to] : links_) {

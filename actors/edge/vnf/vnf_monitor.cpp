@@ -86,10 +86,12 @@ void vnf_monitor::look() {
     tell_keeper();
     if (status_.healthy)
       log_event(event_kind::health, spdlog::level::info,
-                fmt::format("instance {} is up: it forwards packets", status_.instance));
+                fmt::format("instance {} is up: it forwards packets", status_.instance),
+                "instance " + status_.instance);
     else
       log_event(event_kind::health, spdlog::level::warn,
-                fmt::format("instance {} is down: {}", status_.instance, status_.problem));
+                fmt::format("instance {} is down: {}", status_.instance, status_.problem),
+                "instance " + status_.instance);
   }
   // By the clock and not since the last one, so that the monitors of an edge ask together.
   const auto review_of = [this](auto time) { return time.time_since_epoch() / settings_.review_period; };

@@ -98,12 +98,10 @@ void forwarding_tables::set(set_classifier& order) noexcept {
   ++rules_generation_;
 }
 
-bool forwarding_tables::is_hairpin(std::uint32_t tenant, const five_tuple& tuple) const noexcept {
+bool forwarding_tables::is_public(std::uint32_t tenant, const ip_address& address) const noexcept {
   const auto* own = own_rules_of(tenant);
-  const auto is_public = [own](const ip_address& address) {
-    return std::ranges::any_of(own->nat_pools, [&](const ip_prefix& pool) { return pool.contains(address); });
-  };
-  return own != nullptr && is_public(tuple.destination) && is_public(tuple.source);
+  return own != nullptr &&
+         std::ranges::any_of(own->nat_pools, [&](const ip_prefix& pool) { return pool.contains(address); });
 }
 
 void forwarding_tables::set(set_mappings& order) noexcept {

@@ -104,8 +104,11 @@ public:
   /// The rule that takes a packet. For one of no service from another edge, which has classified it already, only the
   /// rules for delivery are asked. Cost: O(log tenants) and a lookup, unless `answer` has that.
   [[nodiscard]] std::optional<rule_outcome> classify(const arrival& in, classifier_answer answer = {}) const noexcept;
-  /// Whether both of its addresses are public ones of the tenant's NATs.
-  [[nodiscard]] bool is_hairpin(std::uint32_t tenant, const five_tuple& tuple) const noexcept;
+  /// Whether it is in the pool of one of the tenant's NATs.
+  [[nodiscard]] bool is_public(std::uint32_t tenant, const ip_address& address) const noexcept;
+  [[nodiscard]] bool is_hairpin(std::uint32_t tenant, const five_tuple& tuple) const noexcept {
+    return is_public(tenant, tuple.destination) && is_public(tenant, tuple.source);
+  }
   /// Whether a rule may take a later packet of this flow, although none took this one.
   [[nodiscard]] bool is_judged_by_packet(const arrival& in) const noexcept;
 

@@ -56,6 +56,17 @@ const port_config& rewriter_arms::recognise(const port_config& arm, arrival& in)
 }
 // NOLINTEND(bugprone-return-const-ref-from-parameter)
 
+void rewriter_arms::correct_hairpin(arrival& in) const noexcept {
+  const auto* arm = tables_.ports().find(in.frame.in_port);
+  if (arm == nullptr || arm->kind != port_kind::vnf_in || !arm->rewrites ||
+      !tables_.is_public(in.where.tenant(), in.parsed.tuple.source))
+    return;
+  const auto [hop, way] = crossing_of_connection(*arm, in.where.tenant(), in.parsed.tuple);
+  if (const auto known = hop != nullptr && way == direction::reverse ? tables_.place_at(*arm, hop->vlan) : in.where;
+      known.is_path())
+    in.where = known;
+}
+
 rewriter_arms::crossing rewriter_arms::crossing_of_untagged(const port_config& arm, const five_tuple& tuple,
                                                             bool is_icmp_error) const noexcept {
   const auto tenant = tables_.sole_tenant_at(arm.id);

@@ -33,6 +33,10 @@ public:
   /// @return the arm that it counts as having come by. REQUIRES: arm.rewrites.
   [[nodiscard]] const port_config& recognise(const port_config& arm, arrival& in) const noexcept;
 
+  /// A border that has not seen a hairpin's receiver send knows its NAT, but guesses the instances inside of that.
+  /// Gives a packet that comes out of the NAT the path that its connection has here.
+  void correct_hairpin(arrival& in) const noexcept;
+
   /// Whether note() has anything to do. @param came_by the arm of a function that rewrites, or `no_port`.
   [[nodiscard]] static bool is_to_note(port_id came_by, const forwarding_query& query) noexcept {
     if (query.path == nullptr || query.step.way != direction::forward)

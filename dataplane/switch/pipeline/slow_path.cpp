@@ -171,6 +171,7 @@ bool slow_path::admit(arrival& in, bool is_just_decided) noexcept {
 
 /// A downstream edge does not look flows up: the path says all (RFC 8300 section 3).
 void slow_path::join_path(arrival& in) noexcept {
+  rewriters_.correct_hairpin(in);
   auto& paths = tables_.paths();
   const auto path = path_of_spi(in.where.spi());
   const auto slot = paths.find(path);

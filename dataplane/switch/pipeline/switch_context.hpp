@@ -3,6 +3,7 @@
 //
 // Threading: one thread, the lcore.
 
+#include "dataplane/southbound/drop_log.hpp"
 #include "dataplane/switch/pipeline/lcore_channel.hpp"
 #include "dataplane/switch/pipeline/tracer.hpp"
 #include "dataplane/switch/pipeline/tx_queue.hpp"
@@ -22,6 +23,8 @@ struct switch_context {
       trace.dropped(gone, reason);
     if (capture.is_on()) [[unlikely]]
       capture.dropped(gone, reason);
+    if (config.notes_drops_in && reason != drop_reason::multicast && reason != drop_reason::not_for_us)
+      note_drop(gone, reason);
   }
   [[gnu::noinline]] void drop(const packet& gone, drop_reason reason) noexcept {
     count_drop(gone, reason);
@@ -50,6 +53,18 @@ struct switch_context {
   tracer trace;
   capturer capture;
   tx_queues tx;
+
+private:
+  [[gnu::noinline]] void note_drop(const packet& gone, drop_reason reason) noexcept {
+    constexpr std::uint64_t millisecond_ns = 1'000'000;
+    if (std::exchange(noted_in_ms_, now_ns / millisecond_ns) != now_ns / millisecond_ns)
+      noted_ = 0;
+    if (parsed_packet parsed; ++noted_ <= drop_log::most_at_once && !parse(gone.view(), parsed) && parsed.is_ip())
+      config.notes_drops_in->note(parsed.tuple, reason, now_ns);
+  }
+
+  std::uint64_t noted_in_ms_ = 0;
+  std::uint32_t noted_ = 0;
 };
 
 } // namespace glocal::dataplane

@@ -9,9 +9,12 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <vector>
 
 namespace glocal::dataplane {
+
+class drop_log;
 
 class offload;
 
@@ -137,6 +140,8 @@ struct switch_config {
 
   /// Takes over established flows, and outlives the switch; nullptr: nothing does.
   offload* offloads_to = nullptr;
+  /// Shared by an edge's lcores; null: drops are only counted.
+  std::shared_ptr<drop_log> notes_drops_in{};
 
   /// Tells the time of one step of a traced packet, CLOCK_MONOTONIC; nullptr: the time of the burst. noexcept.
   std::uint64_t (*trace_clock)() noexcept = nullptr;

@@ -69,7 +69,7 @@ class RealMachines(unittest.TestCase):
         eventually(lambda: holds(self.glocal("store", "status", expect=None)), what, 60)
 
     def test_status_has_all_that_can_be_asked_and_says_why_not_the_rest(self):
-        done = self.glocal("status", "-o", "json", expect=7)
+        done = self.glocal("status", "-o", "json", expect=5)
         self.assertEqual({node["node"] for node in json.loads(done.stdout)["nodes"] if node.get("pid")}, set(STORES))
         self.assertIn("e1 is unreachable: it is on another machine", done.stderr)
         self.assertIn("another machine", self.glocal("get", "user", "k", "--node", "e1", expect=5).stderr)
@@ -109,7 +109,7 @@ class RealMachines(unittest.TestCase):
 
     def test_a_wrong_or_missing_token_is_said(self):
         wrong = self.token("wrong", "the-token-of-another-cluster")
-        self.assertIn("s2 is unreachable: http://127.0.0.2", self.glocal("status", expect=7, GLOCAL_TOKEN_FILE=wrong).stderr)
+        self.assertIn("s2 is unreachable: http://127.0.0.2", self.glocal("status", expect=5, GLOCAL_TOKEN_FILE=wrong).stderr)
         self.assertIn("token", self.glocal("get", "user", "k", "--node", "s3", expect=1, GLOCAL_TOKEN_FILE=wrong).stderr)
         self.assertIn("cannot read the API token", self.glocal("get", "user", "k", "--node", "s3", expect=5, GLOCAL_TOKEN_FILE="/nowhere").stderr)
 
@@ -122,7 +122,7 @@ class RealMachines(unittest.TestCase):
 
     def test_a_wrong_or_missing_authority_is_said(self):
         wrong = self.issue("other")
-        for words, code in ((["status"], 7), (["get", "user", "k", "--node", "s3", "--timeout", "1"], 5), (["watch", "user", "k", "--node", "s3", "--timeout", "1"], 5)):
+        for words, code in ((["status"], 5), (["get", "user", "k", "--node", "s3", "--timeout", "1"], 5), (["watch", "user", "k", "--node", "s3", "--timeout", "1"], 5)):
             self.assertRegex(self.glocal(*words, expect=code, GLOCAL_CA_FILE=wrong).stderr, "https://127.0.0.3.*signed by another authority")
         self.assertIn("cannot load the CA certificate: /nowhere", self.glocal("get", "user", "k", "--node", "s3", expect=5, GLOCAL_CA_FILE="/nowhere").stderr)
 

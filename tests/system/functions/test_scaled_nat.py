@@ -22,5 +22,6 @@ def test_a_scaled_nat_shares_its_groups_and_a_connection_outlives_its_instance(u
     assert Connection(lab, 8).public[0] == "198.51.100.0"
     eventually(lambda: owners().count(owner["name"]) == 4, "it is made anew, and has its share again", 90)
     assert connection.carries(100_000, upstream=False)
+    lab.glocal("subscriber", "disconnect", "10.1.0.7")
     lab.glocal("service", "rm", "web")
     lab.glocal("vnf", "rm", "cgnat")

@@ -191,7 +191,8 @@ while True:
     for _ in range(100): one.sendto(b"", (f"198.51.100.{{random.randrange(16)}}", random.randrange(1, 65536)))
     time.sleep(0.02)
 """).expect("scanning")
-    eventually(lambda: sum(count for what, count in lab.drops().items() if what.startswith("packet_in_policed")) > 500, "the scan is policed", 40)
+    eventually(lambda: sum(count for what, count in lab.drops().items() if what.startswith("packet_in_policed")) > 500,
+               "the scan is policed", 40)
     assert carries(lab.inside, lab.outside, "scanned")
     assert passes(lab.outside, (THIRD, 7010), lab.inside, own, public)
     assert mapped(lab, (own[0], 21_000))[0] == public[0]

@@ -3,10 +3,8 @@
 import csv
 import datetime
 import io
-import os
 import struct
 import time
-from pathlib import Path
 
 import pytest
 
@@ -109,8 +107,7 @@ def test_the_console_shows_the_pool_and_who_is_near_the_limit(lab):
         page.enter(address)
         page.open("/functions?class=cgnat")
         eventually(lambda: page.shows("td a", full) and page.shows("dd", f"4032 of {PORTS} ports"), "the page has them")
-        if directory := os.environ.get("GLOCAL_SCREENSHOTS"):
-            page.save(Path(directory, "nat.png"))
+        page.shoot("nat")
 
 
 def test_a_forward_is_in_its_block_and_goes_when_it_is_removed(lab):

@@ -4,14 +4,12 @@ With GLOCAL_SCREENSHOTS=DIR each view is saved there, in light and dark."""
 
 import http.client
 import json
-import os
 import select
 import urllib.parse
-from pathlib import Path
 
 import pytest
 
-from testbed import ClusterFile, Failure, eventually
+from testbed import ClusterFile, eventually
 from testbed.browser import browser, console
 from testbed.web import GOOD, WebServer, url
 
@@ -59,26 +57,12 @@ def page(tab, address):
     assert not [entry for entry in tab.driver.get_log("browser") if "status of 503" not in entry["message"]]
 
 
-def see(page, selector, text=""):
-    try:
-        eventually(lambda: page.shows(selector, text), f"the page has {selector} with '{text}'")
-    except Failure as failure:
-        raise Failure(f"{failure}; it says: {page.texts('main')[0][:2000]}") from None
-
-
-def shoot(page, name):
-    if directory := os.environ.get("GLOCAL_SCREENSHOTS"):
-        for _ in range(2):
-            page.save(Path(directory, f"{name}-{page.driver.execute_script('return document.documentElement.dataset.theme')}.png"))
-            page.click("button.theme")
-
-
 def see_event(page, kind, text):
     page.click("nav a", "Events")
     page.click(".tabs a", kind)
     eventually(lambda: set(page.texts("td .badge")) == {kind} and page.shows("td", text), f"the timeline has {kind}: {text}")
     page.click(".tabs a", "all")
-    eventually(lambda: {kind} < set(page.texts("td .badge")), "it has all kinds together")
+    eventually(lambda: page.shows("td", text) and set(page.texts("td .badge")) - {kind}, "it has all kinds together")
 
 
 def test_only_the_token_opens_the_data_and_only_to_the_consoles_own_page(address):
@@ -104,18 +88,18 @@ def test_it_listens_only_on_a_free_port_of_this_machine(lab, address):
 def test_a_page_without_the_token_or_without_its_console_says_so_and_keeps_no_numbers(lab, tab):
     with console(lab) as address:
         tab.enter(address.partition("token=")[0])
-        see(tab, ".problem", "with its token")
+        tab.see(".problem", "with its token")
         tab.enter(address)
-        see(tab, ".hero", "Healthy")
-    eventually(lambda: tab.texts("main") == ["'glocal ui' does not answer. Is it still running?"], "the page says that it is alone")
+        tab.see(".hero", "Healthy")
+    eventually(lambda: tab.texts("main") == ["'glocal ui' does not answer. Is it still running?"], "the page says that it is alone", 40)
 
 
 def test_the_overview_has_health_tolerance_and_traffic(page):
-    see(page, ".hero", "Healthy")
-    see(page, ".figure", "1failure tolerated")
-    see(page, ".chart.bytes strong", "Mbit/s")
+    page.see(".hero", "Healthy")
+    page.see(".figure", "1failure tolerated")
+    page.see(".chart.bytes strong", "Mbit/s")
     assert "token" not in page.driver.current_url
-    shoot(page, "overview")
+    page.shoot("overview")
 
 
 def test_a_flow_is_found_traced_and_followed_around_a_killed_function(lab, page):
@@ -128,24 +112,24 @@ def test_a_flow_is_found_traced_and_followed_around_a_killed_function(lab, page)
     page.click("nav a", "Flows")
     page.type("main input", f"10.1.0.0/24 web {PORT}\n")
     eventually(lambda: page.texts("tbody a") == [FLOW], "a search finds the one flow")
-    shoot(page, "flows")
+    page.shoot("flows")
     page.click("tbody a")
-    see(page, ".candidates tr", "fw-2 at dc1")
-    see(page, ".candidates h4", " old")
+    page.see(".candidates tr", "fw-2 at dc1")
+    page.see(".candidates h4", " old")
     assert "Outlives its functions" in page.texts("dt")
     page.click("button", "Trace packets")
-    see(page, "summary", "delivered")
+    page.see("summary", "delivered")
     assert sorted(page.texts("details[open] h3")) == sorted(lab.file.names("edge"))
-    shoot(page, "trace")
+    page.shoot("trace")
 
     page.click("a", "Show in the topology")
     eventually(lambda: lit() == chain() and len(page.texts(".wires .lit")) == 3, "the flow's chain and links light up")
-    see(page, ".wires text", "bit/s")
+    page.see(".wires text", "bit/s")
     lab.glocal("fault", "vnf", victim := chain()[1], "--kill")
-    see(page, ".instance.bad", victim)
+    page.see(".instance.bad", victim)
     eventually(lambda: len(lit()) == 2 and victim not in lit(), "the chain goes around it")
-    see(page, "[aria-label='Latest events']", "re-steered path")
-    shoot(page, "topology")
+    page.see("[aria-label='Latest events']", victim)
+    page.shoot("topology")
     page.open("/topology?service=web")
     eventually(lambda: len(page.texts(".box.lit")) == len(lab.file.names("edge")), "a service lights up its edges")
     see_event(page, "steering", "re-steered")
@@ -154,22 +138,22 @@ def test_a_flow_is_found_traced_and_followed_around_a_killed_function(lab, page)
 
 def test_a_new_version_of_a_service_shows_what_it_changes(lab, page):
     page.open("/services?service=web")
-    see(page, ".code", "priority: 100")
+    page.see(".code", "priority: 100")
     lab.apply(services=[lab.file.service("web") | {"priority": 90}])
-    see(page, ".code ins", "priority: 90")
-    see(page, ".code del", "priority: 100")
-    shoot(page, "services")
+    page.see(".code ins", "priority: 90")
+    page.see(".code del", "priority: 100")
+    page.shoot("services")
     see_event(page, "change", "service web version 2")
 
 
 def test_descriptors_logs_and_names_stay_text_and_nothing_can_be_changed(page):
     for query in "class=firewall", "instance=" + urllib.parse.quote(MARKUP), "instance=fw-1":
         page.open(f"/functions?{query}")
-        see(page, ".code, .problem", MARKUP)
+        page.see(".code, .problem", MARKUP)
         assert not page.texts("main img, main b")
-    see(page, ".log")
+    page.see(".log")
     assert not page.texts(".changes")
-    shoot(page, "functions")
+    page.shoot("functions")
 
 
 def test_actors_are_sorted_and_have_their_state_messages_and_restarts(lab, page):
@@ -178,80 +162,81 @@ def test_actors_are_sorted_and_have_their_state_messages_and_restarts(lab, page)
         return [float(number) * (1000 if unit else 1) for number, *unit in shown]
 
     page.open("/actors")
-    see(page, ".branch", "edge/dc2/switch")
-    see(page, ".branch", "store/register")
+    page.see(".branch", "edge/dc2/switch")
+    page.see(".branch", "store/register")
     page.click("th button", "Rate")
-    see(page, "h2", "By rate")
+    page.see("h2", "By rate")
     shown = eventually(rates, "actors have rates")
     assert shown[0] > 0 and shown == sorted(shown, reverse=True)
     page.click("tbody a", "edge/sub-edge/service/web")
-    see(page, "[aria-label=State]", "decided")
+    page.see("[aria-label=State]", "decided")
     page.click("a", "Watch")
-    see(page, "[aria-label='Live messages'] td", "from edge/sub-edge/switch")
-    shoot(page, "actors")
+    page.see("[aria-label='Live messages'] td", "from edge/sub-edge/switch")
+    page.shoot("actors")
     page.click("a", "Stop")
     lab.glocal("actors", "kill", "edge/sub-edge/service/web")
-    see(page, ".facts div", "Restarts1")
+    page.see(".facts div", "Restarts1")
 
 
 def test_a_dead_store_node_has_no_numbers_and_asks_for_attention(lab, page):
     page.open("/store")
-    see(page, ".slots .primary")
+    page.see(".slots .primary")
     with lab.fault("kill", "store3"):
-        see(page, "tr", "store3no answer" + "–" * 7)
-        see(page, ".slots .missing")
-        shoot(page, "store")
+        page.see("tr", "store3no answer" + "–" * 7)
+        page.see(".slots .missing")
+        page.shoot("store")
         page.click("nav a", "Overview")
-        see(page, "[aria-label='Needs attention']", "Node store3 does not answer")
-        see(page, ".figure", "0failures tolerated")
+        page.see("[aria-label='Needs attention']", "Node store3 is down")
+        page.see(".figure", "0failures tolerated")
         listed = lab.glocal("events", check=False)
         assert listed.returncode == 7 and "store3 is unreachable" in listed.stderr and "kill store3" in listed.stdout
     page.click("nav a", "Topology")
-    see(page, ".box.good", "store3")
+    page.see(".box.good", "store3")
     see_event(page, "failover", "from store node store3")
     see_event(page, "fault", "kill store3")
-    shoot(page, "events")
+    page.shoot("events")
 
 
 def test_a_frozen_edge_is_shown_as_silent_and_without_rates(lab, page):
     page.click("nav a", "Topology")
-    see(page, "[data-node=dc2]", "bit/s")
+    page.see("[data-node=dc2]", "bit/s")
     with lab.fault("pause", "dc2"):
-        see(page, ".box.bad", "dc2no answer")
+        page.see(".box.bad", "dc2down")
         assert not page.shows("[data-node=dc2]", "bit/s") and not page.shows("[data-node=dc2]", "pps")
-    see(page, ".box.good", "dc2")
+    page.see(".box.good", "dc2")
 
 
 def test_a_change_shows_its_command_and_is_made_only_when_confirmed(lab, tab):
-    def confirm(label, command, where="dialog output", answer="Done"):
+    def confirm(label, command):
         tab.click(".changes > button", label)
-        see(tab, "dialog pre", command)
+        tab.see("dialog pre", command)
         tab.click("dialog button", "Confirm")
-        see(tab, where, answer)
+        tab.see("dialog output", "Done.", 70)
         tab.click("dialog button", "Close")
 
     with console(lab, "--allow-changes", "--listen", "localhost:0") as address:
         tab.enter(address)
         tab.open("/functions?instance=fw-2")
         tab.click(".changes > button", "Drain")
-        see(tab, "dialog", "Drain: fw-2")
-        shoot(tab, "confirmation")
+        tab.see("dialog", "Drain: fw-2")
+        tab.shoot("confirmation")
         tab.click("dialog button", "Cancel")
         assert lab.instance("fw-2")["phase"] == "running"
         confirm("Drain", "glocal vnf drain fw-2")
-        assert lab.instance("fw-2")["phase"].startswith("drain")
-        confirm("Undo drain", "glocal vnf drain fw-2 --undo")
+        assert lab.instance("fw-2")["phase"] == "drained"
+        confirm("Undo drain", "glocal vnf drain fw-2 --timeout 1min --undo")
         tab.open("/functions?instance=opt-1")
-        confirm("Move", "glocal vnf move opt-1 --to sub-edge")
-        see(tab, ".facts div", "Edgesub-edge")
+        confirm("Move", "glocal vnf move opt-1 --timeout 1min --to sub-edge")
+        assert lab.instance("opt-1")["node"] == "sub-edge"
+        tab.see(".facts div", "Edgesub-edge")
         tab.open("/topology?instance=opt-2")
         confirm("Kill", "glocal fault vnf opt-2 --kill")
         tab.open("/events?find=opt-2")
-        see(tab, "td", "injected: vnf opt-2")
+        tab.see("td", "injected: vnf opt-2")
         assert "is over: vnf" not in lab.glocal("events").stdout  # a kill does not last
         tab.open("/topology?node=inet-edge")
-        confirm("Drain", "inet-edge", "dialog .problem", "internet")  # the cluster refuses
-        confirm("Disturb link", "glocal fault link inet-edge --delay 20ms --loss 0% --for 10s")
+        confirm("Disturb link", "glocal fault link inet-edge --delay 20ms --for 10s --loss 0%")
+        assert not tab.shows(".changes > button", "Drain")  # no other edge could take its traffic
         tab.open("/events")
         tab.click(".changes > button", "Heal")
         tab.click("dialog button", "Confirm")

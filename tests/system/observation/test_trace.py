@@ -160,11 +160,11 @@ def test_a_dropped_packet_says_why(lab):
     assert [step["what"] for step in packet["steps"]] == ["received", "miss", "dropped"]
 
 
-def test_what_a_firewall_keeps_is_said_to_have_gone_into_it(lab):
+def test_what_a_firewall_drops_is_shown_as_dropped_there(lab):
     trace = Live(lab, f"tcp any > {MALICIOUS}:80 flags=syn,-ack", "--count", 1)
     assert curl(lab, "--max-time", 1, site=MALICIOUS) == CURL_TIMED_OUT
     outcome = trace.end()[0]["outcome"]
-    assert outcome["result"] == "in function" and outcome["node"] == "dc1" and outcome["reason"].startswith("by fw-")
+    assert outcome["result"] == "dropped" and outcome["node"] == "dc1" and outcome["function"] in ("fw-1", "fw-2")
 
 
 def test_a_trace_ends_at_its_count_or_its_time(lab):

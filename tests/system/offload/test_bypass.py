@@ -1,8 +1,6 @@
 """Connections that skip the reference provider's firewall and NAT, in the kernel and on the lcore."""
 
-import os
 import time
-from pathlib import Path
 
 import pytest
 
@@ -93,8 +91,7 @@ def test_it_is_shown_and_counted_once(lab, downloads):
         page.open(f"/flows?q={downloads[0].seen_as}")
         page.click("td a", flow["tuple"])
         eventually(lambda: page.shows("dt", "Bypass granted by") and page.shows("dd", "no function"), "the page has it")
-        if directory := os.environ.get("GLOCAL_SCREENSHOTS"):
-            page.save(Path(directory, "bypass.png"))
+        page.shoot("bypass")
 
 
 def test_a_connection_without_the_mark_crosses_the_firewall(lab):
@@ -107,7 +104,8 @@ def test_a_connection_without_the_mark_crosses_the_firewall(lab):
 
 
 def test_it_goes_on_through_the_function_when_the_mark_is_cleared(lab, downloads):
-    at_firewalls(lab, "nft insert rule inet firewall grant return comment held; conntrack -U -f ipv4 -p tcp -m 0; conntrack -U -f ipv6 -p tcp -m 0")
+    at_firewalls(lab, "nft insert rule inet firewall grant return comment held; "
+                      "conntrack -U -f ipv4 -p tcp -m 0; conntrack -U -f ipv6 -p tcp -m 0")
     eventually(lambda: [skipped_by(lab, each) for each in downloads] == [["cgnat"], []], "the grants are withdrawn")
     assert all(each.is_alive() for each in downloads)
     at_firewalls(lab, "nft delete rule inet firewall grant handle $(nft -a list chain inet firewall grant | awk '/held/ {print $NF}')")

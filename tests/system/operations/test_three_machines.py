@@ -1,12 +1,38 @@
 """configs/three-machines.yaml, by the steps of docs/operations.md, "Real machines". The test's directory stands in for /etc/glocal."""
 
 import secrets
+import sys
 
-from testbed import ClusterFile, eventually
+from testbed import TOP, ClusterFile, eventually
 from testbed.machines import Machines
 from testbed.web import GOOD, WebServer, fetches
 
 NODES = {"access": 11, "border": 12, "dc": 13}
+# It runs on the machine of the console, which listens only on loopback.
+OPERATOR = """
+import sys
+from testbed.browser import browser
+with browser() as page:
+    page.enter(sys.argv[1])
+    page.see(".hero", "Healthy", 60)
+    page.see(".figure", "3 / 3nodes answer")
+    page.open("/events")
+    page.see("td", "node access is up")
+    page.open("/help?q=10.1.0.7")
+    page.click("tbody a")
+    page.see("[aria-label='Why it has this chain']", "ago it chose")
+    page.click("button", "Trace packets")
+    page.see("summary", "delivered")
+    page.click("nav a", "Functions")
+    page.click("[aria-label=Instances] a")
+    for label in "Drain", "Undo drain":
+        page.click(".changes > button", label)
+        page.see("dialog pre", "cluster.yaml")
+        page.click("dialog button", "Confirm")
+        page.see("dialog output", "Done.", 70)
+        page.click("dialog button", "Close")
+    assert not page.shows(".changes > button", "Kill"), "the file does not allow faults"
+"""
 
 
 def cable(lab):
@@ -23,7 +49,7 @@ def cable(lab):
     lab.ip("web", "address add 203.0.113.254/24 dev eth0", f"address add {GOOD}/24 dev eth0", "route add default via 203.0.113.1")
 
 
-def test_from_the_file_to_the_status_and_a_backup():
+def test_from_the_file_to_the_status_a_backup_and_the_console():
     with Machines() as lab:
         cable(lab)
         lab.glocal("init", "three-machines", lab.directory / "written.yaml")
@@ -38,12 +64,18 @@ def test_from_the_file_to_the_status_and_a_backup():
             lab.start_daemon(node, node, lab.tools / "glocald", "--config", path, "--node", node,
                              "--run-dir", lab.run_directory / f"of-{node}" / node)
 
+        program = "env", f"GLOCAL_RUN_DIR={lab.run_directory}/of-dc", lab.tools / "glocal"
+
         def glocal(*words, **options):
-            return lab["dc"].run("env", f"GLOCAL_RUN_DIR={lab.run_directory}/of-dc", lab.tools / "glocal", *words,
-                                 "--cluster", path, **options)
+            return lab["dc"].run(*program, *words, "--cluster", path, **options)
 
         WebServer(lab)
         eventually(lambda: fetches(lab["subscriber"], GOOD, 2), "the subscriber is served", 60)
         eventually(lambda: glocal("store", "status", check=False).returncode == 0, "the store is healthy", 60)
         assert "unreachable" not in glocal("status").stdout
         glocal("store", "backup", lab.directory / "backup")
+        eventually(lambda: 'state="healthy"} 1' in glocal("metrics").stdout, "a MANO has judged the cluster")
+        address = lab["dc"].start(*program, "ui", "--allow-changes", "--cluster", path, stderr=None).line()
+        lab["subscriber"].start("curl", "-s", "--noproxy", "*", "--rate", "5/s", "-o", "/dev/null", f"http://{GOOD}/?[1-9999]")
+        eventually(lambda: glocal("flow", "show", "10.1.0.7", check=False).returncode == 0, "it has a flow")
+        lab["dc"].run("env", f"PYTHONPATH={TOP}", sys.executable, "-B", "-c", OPERATOR, address, timeout=300)

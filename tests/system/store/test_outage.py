@@ -40,7 +40,7 @@ def test_without_any_store_node_established_flows_go_on_and_new_ones_are_dropped
     download = LongDownload(lab["subscriber"])
     lab.glocal("fault", "kill", *lab.file.names("store"))
     assert lab["subscriber"].run("curl", "--silent", "--noproxy", "*", "--max-time", 8, url(GOOD), check=False).returncode == CURL_TIMED_OUT
-    assert lab.status()["exit"] == 7
+    assert lab.status()["exit"] == 1
     assert lab.edge("sub-edge")["drops"]["store_unavailable"] > 0
     # The last retransmission may still wait for its refusal: hold_timeout is 2 s, the switch's own bound 2.5 s.
     eventually(lambda: lab.edge("sub-edge")["held"] == 0, "nothing stays held", 10)

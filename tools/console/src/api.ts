@@ -1,33 +1,45 @@
 // Requests to `glocal ui`, each with the token of the address that it has printed.
 
 import { useEffect, useState } from "preact/hooks";
+import { sentences } from "./format";
 
-/** Moves the token out of the address bar, into storage that only pages of this host and port can read. */
+/** Of this tab's address, until `glocal ui` has taken it. An old one must not replace what the other tabs use. */
+let untriedToken: string | null = null;
+
+/** Takes the token out of the address bar. It goes to storage that only pages of this host and port can read. */
 export function takeToken(): void {
   const token = new URLSearchParams(location.hash.slice(1)).get("token");
   if (!token) return;
-  localStorage.setItem("token", token);
+  untriedToken = token;
   history.replaceState(null, "", location.pathname + location.search);
 }
 
-/** Longer than any command of the console may take. */
-const longestMs = 70_000;
+/** Longer than a search may take, and than any command. */
+const longestReadMs = 70_000;
+const longestCommandMs = 40 * 60_000;
 
 async function request<T>(path: string, timeoutMs: number, body?: object): Promise<T> {
+  const untried = untriedToken;
+  const token = untried ?? localStorage.getItem("token") ?? "";
   const response = await fetch(`/api/${path}`, {
     method: body ? "POST" : "GET",
-    headers: { Authorization: `Bearer ${localStorage.getItem("token") ?? ""}`, "Content-Type": "application/json" },
+    headers: { Authorization: `Bearer ${token}`, "Content-Type": "application/json" },
     body: body ? JSON.stringify(body) : null,
     signal: AbortSignal.timeout(timeoutMs),
   }).catch(() => {
     throw new Error("'glocal ui' does not answer. Is it still running?");
   });
+  if (untried !== null) {
+    if (untriedToken === untried) untriedToken = null;
+    if (response.status === 401) return request(path, timeoutMs, body);
+    localStorage.setItem("token", untried);
+  }
   const answer = await response.json();
-  if (!response.ok) throw new Error(answer.error);
+  if (!response.ok) throw new Error(sentences(answer.error));
   return answer;
 }
 
-export function get<T>(path: string, timeoutMs = longestMs): Promise<T> {
+export function get<T>(path: string, timeoutMs = longestReadMs): Promise<T> {
   return request<T>(path, timeoutMs);
 }
 
@@ -46,21 +58,30 @@ export interface Ran<Output> {
 }
 
 export function run<Output>(command: Command): Promise<Ran<Output>> {
-  return request(`run`, longestMs, command);
+  return request("run", longestCommandMs, command);
+}
+
+/** What `run` would run, as one would type it. */
+export async function lineOf(command: Command): Promise<string> {
+  return (await request<{ line: string }>("run", longestReadMs, { ...command, only_show: true })).line;
 }
 
 /** What the command prints as JSON; without that, its complaint is the error. */
 export async function outputOf<Output>(command: Command): Promise<Output> {
   const ran = await run<Output>(command);
-  if (!ran.output) throw new Error(ran.errors);
+  if (!ran.output) throw new Error(sentences(ran.errors));
   return ran.output;
 }
 
-/** Neither while the first answer is awaited. An error takes the data's place, so that nothing stale stays. */
+/** Neither while the first answer is awaited. Both for a while after an answer has failed: the data is then stale. */
 export interface Loaded<T> {
   data?: T;
   error?: string;
+  /** When the data came. */
+  cameMs?: number;
 }
+
+const longestStaleMs = 15_000;
 
 interface Loading {
   /** Load again so long after each answer, while the page is visible. */
@@ -84,14 +105,19 @@ export function useLoaded<T>(key: string | null, load: () => Promise<T>, { every
       state = "busy";
       finish(
         await load().then(
-          (data) => ({ data }),
+          (data) => ({ data, cameMs: Date.now() }),
           (error: Error) => ({ error: error.message }),
         ),
       );
     };
     const finish = (result: Loaded<T>) => {
       if (state === "ended") return;
-      setLoaded({ key, ...result });
+      setLoaded((before) => {
+        const isKept = result.error !== undefined && before.key === key;
+        return isKept && Date.now() - (before.cameMs ?? 0) < longestStaleMs
+          ? { ...before, ...result }
+          : { key, ...result };
+      });
       if (state === "outdated" || everyMs) timer = setTimeout(ask, state === "outdated" ? 200 : everyMs);
       state = "idle";
     };

@@ -1,10 +1,11 @@
 // Drains, moves and faults. Each is a command of `glocal`, which is shown and must be confirmed.
 
 import { useEffect, useRef, useState } from "preact/hooks";
-import { type Command, type Ran, run } from "./api";
-import type { Instance } from "./health";
+import { type Command, lineOf, type Ran, run, useLoaded } from "./api";
+import { counted, duration, perSecond, sentences } from "./format";
+import { type Instance, instancesOf } from "./health";
 import type { Cluster, ClusterNode } from "./model";
-import { Problem } from "./widgets";
+import { Await, Note, Problem } from "./widgets";
 
 interface Field {
   option: string;
@@ -17,9 +18,15 @@ export interface Change extends Command {
   label: string;
   effect: string;
   fields?: Field[];
+  /** How far it is while it runs. */
+  progress?: (cluster: Cluster) => string | undefined;
 }
 
+/** One that is not possible now is `false`. */
+type Offer = Change | false | undefined;
+
 const lasting: Field = { option: "for", label: "For", choices: ["10s", "3s", "30s", "2min", "10min"] };
+const patience: Field = { option: "timeout", label: "Wait for", choices: ["1min", "10s", "10min", "30min"] };
 
 function drain(command: string, target: string, isDrained: boolean, effect: string): Change {
   return isDrained
@@ -31,18 +38,45 @@ function fault(kind: string, target: string, label: string, effect: string, ...f
   return { label, effect, command: `fault ${kind}`, target, fields: [...fields, lasting] };
 }
 
-export function nodeChanges({ name, roles }: ClusterNode, cluster: Cluster): Change[] {
+const nodeNamed = (cluster: Cluster, name: string) => cluster.nodes.find((each) => each.name === name);
+
+/** It answers, and is not drained. */
+function takesTraffic(cluster: Cluster, name: string): boolean {
+  const edge = nodeNamed(cluster, name)?.status?.edge;
+  return edge !== undefined && !edge.draining;
+}
+
+function edgeDrain({ name }: ClusterNode, cluster: Cluster): Offer {
   const edge = cluster.tables.edges?.find((each) => each.name === name);
-  const store = cluster.store.etcd ? undefined : cluster.store.nodes.find((each) => each.node === name);
-  const drains = [
-    edge &&
-      drain("edge drain", name, edge.state !== "serving", "Its traffic moves to the other edges of its prefixes."),
-    store && drain("store drain", name, store.drained, "Its slots move to the other store nodes."),
-  ].filter((each) => each !== undefined);
+  if (!edge) return false;
+  const isDrained = edge.state !== "serving";
+  const isPossible = isDrained || edge.alternatives.some((other) => takesTraffic(cluster, other));
+  const progress = (now: Cluster) => `${name} gets ${perSecond(nodeNamed(now, name)?.rates?.packets)} packets`;
+  return (
+    isPossible && {
+      ...drain("edge drain", name, isDrained, "Its traffic moves to the other edges of its prefixes."),
+      progress,
+    }
+  );
+}
+
+function storeDrain({ name }: ClusterNode, { store }: Cluster): Offer {
+  const own = store.etcd ? undefined : store.nodes.find((each) => each.node === name);
+  const others = store.nodes.filter((each) => each !== own && !each.drained);
+  if (!own || (!own.drained && others.length < store.copies)) return false;
+  const change = drain("store drain", name, own.drained, "Its slots move to the other store nodes.");
+  const progress = (now: Cluster) => `${counted(now.store.to_move, "slot")} to move`;
+  return { ...change, options: { ...change.options, wait: true }, fields: [patience], progress };
+}
+
+export function nodeChanges(node: ClusterNode, cluster: Cluster): Offer[] {
+  const { name, roles, status } = node;
+  const named = (offer: Offer) =>
+    offer && roles.length > 1 ? { ...offer, label: `${offer.label} ${offer.command.split(" ")[0]}` } : offer;
+  const drains = cluster.tables.error ? [] : [edgeDrain(node, cluster), storeDrain(node, cluster)].map(named);
+  if (!cluster.allows_faults || !status) return drains;
   return [
-    ...drains.map((each) =>
-      roles.length > 1 ? { ...each, label: `${each.label} ${each.command.split(" ")[0]}` } : each,
-    ),
+    ...drains,
     fault("kill", name, "Kill", "The node crashes, and starts again when the fault ends."),
     fault("pause", name, "Pause", "The node freezes."),
     fault("partition", name, "Cut off", "The node reaches no other node."),
@@ -57,20 +91,41 @@ export function nodeChanges({ name, roles }: ClusterNode, cluster: Cluster): Cha
   ];
 }
 
-export function instanceChanges({ name, node, phase }: Instance, cluster: Cluster): Change[] {
-  const others = cluster.nodes.filter((each) => each.roles.includes("edge") && each.name !== node);
-  const to: Field = { option: "to", label: "To edge", choices: others.map((each) => each.name) };
+export function instanceChanges({ name, node, phase, moves_to, class: its }: Instance, cluster: Cluster): Offer[] {
+  const { tables } = cluster;
+  const isAppliance = tables.classes?.find((each) => each.name === its)?.driver === "static";
+  const isSettled = !tables.error && Boolean(tables.mano) && phase !== "starting" && phase !== "ending";
+  const canFail =
+    cluster.allows_faults && !isAppliance && phase !== "starting" && Boolean(nodeNamed(cluster, node)?.status);
+  const others = cluster.nodes.map((each) => each.name).filter((each) => each !== node && takesTraffic(cluster, each));
+  const to: Field = { option: "to", label: "To edge", choices: others };
+  const progress = (now: Cluster) => {
+    const row = instancesOf(now).find((each) => each.name === name);
+    return row && `${name} is ${row.health.word} at ${row.node}, with ${counted(row.flows ?? 0, "flow")}`;
+  };
+  const isDrained = phase === "draining" || phase === "drained";
   const kill = "The instance dies with its state, and the MANO replaces it.";
   return [
-    drain("vnf drain", name, phase === "draining" || phase === "drained", "It gets no new flows."),
-    { label: "Move", effect: "It moves under traffic.", command: "vnf move", target: name, fields: [to] },
-    { label: "Kill", effect: kill, command: "fault vnf", target: name, options: { kill: true } },
-    { ...fault("vnf", name, "Swallow packets", "It gives no packet back."), options: { swallow: true } },
+    isSettled && { ...drain("vnf drain", name, isDrained, "It gets no new flows."), fields: [patience], progress },
+    isSettled &&
+      !isAppliance &&
+      !moves_to &&
+      others.length > 0 && {
+        label: "Move",
+        effect: "It moves under traffic.",
+        command: "vnf move",
+        target: name,
+        fields: [to, patience],
+        progress,
+      },
+    canFail && { label: "Kill", effect: kill, command: "fault vnf", target: name, options: { kill: true } },
+    canFail && { ...fault("vnf", name, "Swallow packets", "It gives no packet back."), options: { swallow: true } },
   ];
 }
 
-export function actorChanges(node: string, name: string): Change[] {
+export function actorChanges(node: string, name: string, cluster: Cluster): Offer[] {
   const kill = "The actor crashes, and its supervisor restarts it.";
+  if (!cluster.allows_faults) return [];
   return [
     { label: "Kill", effect: kill, command: "fault actor", target: name, options: { node, kill: true } },
     { ...fault("actor", name, "Stall", "The actor handles no message."), options: { node, stall: true } },
@@ -81,27 +136,26 @@ export function healing({ id, what }: Cluster["faults"][number]): Change {
   return { label: "Heal", effect: `This ends: ${what}.`, command: "fault heal", target: id };
 }
 
-function commandLine({ command, target, options = {} }: Command): string {
-  const given = Object.entries(options).map(([name, value]) => (value === true ? `--${name}` : `--${name} ${value}`));
-  return ["glocal", command, target, ...given].join(" ");
-}
-
-function Confirmation({ change, onClose }: { change: Change; onClose: () => void }) {
+function Confirmation({ change, cluster, onClose }: { change: Change; cluster?: Cluster; onClose: () => void }) {
   const dialog = useRef<HTMLDialogElement>(null);
   const fields = change.fields ?? [];
   const [chosen, setChosen] = useState(Object.fromEntries(fields.map((each) => [each.option, each.choices[0] ?? ""])));
-  const [ran, setRan] = useState<Ran<never> | "running">();
+  const [beganMs, setBeganMs] = useState<number>();
+  const [ran, setRan] = useState<Ran<never>>();
   useEffect(() => dialog.current?.showModal(), []);
   const command: Command = {
     command: change.command,
     target: change.target,
     options: { ...change.options, ...chosen },
   };
+  const line = useLoaded(JSON.stringify(command), () => lineOf(command));
   const confirm = async () => {
-    setRan("running");
-    setRan(await run<never>(command).catch((error: Error) => ({ status: 1, text: "", errors: error.message })));
+    setBeganMs(Date.now());
+    const lost = (error: Error) => ({ status: 1, text: "", errors: `${error.message} The change may still be made.` });
+    setRan(await run<never>(command).catch(lost));
   };
-  const result = typeof ran === "object" ? ran : undefined;
+  const said = ran && sentences(`${ran.errors}\n${ran.text}`);
+  const progress = cluster && change.progress?.(cluster);
   return (
     <dialog ref={dialog} onClose={onClose}>
       <h2>{`${change.label}: ${change.target}`}</h2>
@@ -110,7 +164,7 @@ function Confirmation({ change, onClose }: { change: Change; onClose: () => void
         <label key={option}>
           {label}
           <select
-            disabled={ran !== undefined}
+            disabled={beganMs !== undefined}
             value={chosen[option]}
             onChange={(event) => setChosen({ ...chosen, [option]: event.currentTarget.value })}
           >
@@ -120,16 +174,19 @@ function Confirmation({ change, onClose }: { change: Change; onClose: () => void
           </select>
         </label>
       ))}
-      <pre>{commandLine(command)}</pre>
-      {result?.status === 0 && <output>{`Done. ${result.text}${result.errors}`}</output>}
-      {result && result.status !== 0 && <Problem>{result.errors + result.text}</Problem>}
+      <Await on={line}>{(text) => <pre>{text}</pre>}</Await>
+      {beganMs !== undefined && !ran && (
+        <Note>{`Running for ${duration((Date.now() - beganMs) / 1000)}${progress ? `: ${progress}` : ""}. It goes on if you close this.`}</Note>
+      )}
+      {ran?.status === 0 && <output>{`${said}\nDone.`.trim()}</output>}
+      {ran && ran.status !== 0 && <Problem>{`Not done. ${said}`}</Problem>}
       <footer>
         <button type="button" onClick={onClose}>
-          {ran ? "Close" : "Cancel"}
+          {beganMs === undefined ? "Cancel" : "Close"}
         </button>
-        {!result && (
-          <button type="button" class="danger" disabled={ran === "running"} onClick={confirm}>
-            {ran ? "Running…" : "Confirm"}
+        {beganMs === undefined && line.data && (
+          <button type="button" class="danger" onClick={confirm}>
+            Confirm
           </button>
         )}
       </footer>
@@ -137,17 +194,27 @@ function Confirmation({ change, onClose }: { change: Change; onClose: () => void
   );
 }
 
-export function Changes({ cluster, offered }: { cluster: Cluster; offered: Change[] }) {
+const asking = { show: (_: Change) => {} };
+
+/** It stands outside the views, so nothing that happens to them closes it. */
+export function ChangeDialog({ cluster }: { cluster?: Cluster }) {
   const [asked, setAsked] = useState<Change>();
+  asking.show = setAsked;
+  return asked ? <Confirmation change={asked} cluster={cluster} onClose={() => setAsked(undefined)} /> : null;
+}
+
+export function Changes({ cluster, offered }: { cluster: Cluster; offered: Offer[] }) {
   if (!cluster.allows_changes) return null;
   return (
     <div class="changes">
-      {offered.map((change) => (
-        <button type="button" key={change.label} onClick={() => setAsked(change)}>
-          {change.label}
-        </button>
-      ))}
-      {asked && <Confirmation change={asked} onClose={() => setAsked(undefined)} />}
+      {offered.map(
+        (change) =>
+          change && (
+            <button type="button" key={change.label} onClick={() => asking.show(change)}>
+              {change.label}
+            </button>
+          ),
+      )}
     </div>
   );
 }

@@ -53,3 +53,14 @@ export function grouped<T, Key>(items: T[], keyOf: (item: T) => Key): Map<Key, T
   }
   return groups;
 }
+
+/** What a command has printed, without its progress. */
+export function sentences(printed: string): string {
+  return printed
+    .split("\n")
+    .map((line) => line.replace(/^glocal: /, "").trim())
+    .filter((line) => line !== "" && line !== "done" && !/\([\d.]+ (ms|s|min)[^)]*\)$/.test(line))
+    .map((line) => line.replace(/^[a-z]+(?=[ :])/, (word) => word.charAt(0).toUpperCase() + word.slice(1)))
+    .map((line) => (/[.?!:]$/.test(line) ? line : `${line}.`))
+    .join("\n");
+}

@@ -3,13 +3,15 @@
 import { type FunctionComponent, render } from "preact";
 import { useEffect, useErrorBoundary, useState } from "preact/hooks";
 import { get, takeToken, useLoaded } from "./api";
-import { clusterHealth, concernsOf } from "./health";
+import { ChangeDialog } from "./changes";
+import { asStale, levels } from "./health";
 import type { Cluster } from "./model";
 import { Link, useRoute } from "./route";
 import { Actors } from "./views/actors";
 import { Events } from "./views/events";
 import { Flows } from "./views/flows";
 import { Functions } from "./views/functions";
+import { HelpDesk } from "./views/help_desk";
 import { Overview } from "./views/overview";
 import { Services } from "./views/services";
 import { StoreView } from "./views/store";
@@ -19,6 +21,7 @@ import { Await, Badge, Problem, type ViewProps } from "./widgets";
 const views: { path: string; title: string; View: FunctionComponent<ViewProps> }[] = [
   { path: "/", title: "Overview", View: Overview },
   { path: "/topology", title: "Topology", View: Topology },
+  { path: "/help", title: "Help desk", View: HelpDesk },
   { path: "/flows", title: "Flows", View: Flows },
   { path: "/services", title: "Services", View: Services },
   { path: "/functions", title: "Functions", View: Functions },
@@ -53,7 +56,7 @@ function Guarded({ View, ...props }: ViewProps & { View: FunctionComponent<ViewP
 function App() {
   const { path, query } = useRoute();
   const loaded = useLoaded("cluster", () => get<Cluster>("cluster", answerWithinMs), { everyMs: refreshMs });
-  const cluster = loaded.data;
+  const cluster = loaded.data && loaded.error !== undefined ? asStale(loaded.data) : loaded.data;
   const view = views.find((each) => each.path === path);
   useEffect(() => {
     document.title = [view?.title, cluster?.name, "glocal"].filter(Boolean).join(" · ");
@@ -77,14 +80,14 @@ function App() {
             <span class="muted">{cluster.allows_changes ? "changes allowed" : "read-only"}</span>
             <strong>{cluster.name}</strong>
             <Link to="/">
-              <Badge {...clusterHealth(cluster, concernsOf(cluster))} />
+              <Badge {...levels[cluster.health.state]} />
             </Link>
           </>
         )}
         <ThemeSwitch />
       </header>
       <main>
-        <Await on={loaded}>
+        <Await on={{ ...loaded, data: cluster }}>
           {(now) =>
             view ? (
               <Guarded key={path} View={view.View} cluster={now} query={query} />
@@ -94,6 +97,7 @@ function App() {
           }
         </Await>
       </main>
+      <ChangeDialog cluster={cluster} />
     </>
   );
 }

@@ -3,6 +3,14 @@
 export interface Cluster {
   name: string;
   allows_changes: boolean;
+  allows_faults: boolean;
+  /** The judgement of node/health/cluster_health.hpp. */
+  health: {
+    state: Level;
+    summary: string;
+    concerns: { state: Level; about: string; name: string; title: string; detail: string }[];
+    nodes: Record<string, { state: Level; word: string }>;
+  };
   /** How often each node is asked while nothing happens. */
   period_ms: number;
   /** Grows with each event. */
@@ -16,6 +24,7 @@ export interface Cluster {
   history: ({ time_ms: number } & Partial<Record<Measure, number>>)[];
 }
 
+export type Level = "healthy" | "degraded" | "unknown" | "failing";
 export type Measure = "bytes" | "packets" | "new_flows" | "drops";
 
 export interface ClusterNode {
@@ -24,8 +33,6 @@ export interface ClusterNode {
   attachments: { name: string; border: boolean }[];
   /** Why it does not answer. It then has none of the members below. */
   error?: string;
-  /** Nodes whose heartbeats it misses. */
-  suspects?: string[];
   status?: NodeStatus;
   /** Per second. */
   rates?: Record<Measure | "underlay_bytes", number> & { drops_by_reason: Record<string, number> };
@@ -42,19 +49,20 @@ export interface NodeStatus {
     cache?: { on_demand: boolean; entries: number; misses: number };
     missing_ports?: number;
     ports: { name: string; link?: "up" | "down" }[];
-    services_without_instances: string[];
+    draining?: boolean;
     instances: { name: string; class: string; healthy: boolean; flows: number }[];
   };
   mano?: { state: string };
 }
 
-/** The global state; only `error` when it can't be read. */
+/** The global state; with `error`, as it could last be read. */
 export interface Tables {
   error?: string;
+  read_ms?: number;
   mano?: string;
   instances?: InstanceRow[];
   links?: { from: string; to: string; delay_us: number; loss: number }[];
-  edges?: { name: string; state: "serving" | "ordered" | "draining" | "drained" }[];
+  edges?: { name: string; state: "serving" | "ordered" | "draining" | "drained"; alternatives: string[] }[];
   services?: {
     name: string;
     version: number;
@@ -71,6 +79,7 @@ export interface InstanceRow {
   node: string;
   phase?: string;
   moves_to?: string;
+  outdated?: boolean;
   last_error?: string;
   problem?: string;
   healthy?: boolean;
@@ -79,7 +88,8 @@ export interface InstanceRow {
 }
 
 export interface Store {
-  state: "healthy" | "degraded" | "unavailable";
+  state: "healthy" | "moving" | "degraded" | "unavailable" | "unknown";
+  copies: number;
   summary: string;
   etcd?: string;
   moving: string[];
@@ -90,6 +100,7 @@ export interface Store {
 
 export interface StoreNode {
   node: string;
+  state: "no answer" | "failed" | "slow" | "moving" | "drained" | "serving";
   reachable: boolean;
   drained: boolean;
   primaries: number;
@@ -119,6 +130,10 @@ export interface ClusterEvent {
   text: string;
   nodes: string[];
   count: number;
+  /** These three only of an incident. */
+  events?: ClusterEvent[];
+  away?: string[];
+  until_us?: number;
 }
 
 export interface Flow {

@@ -1,10 +1,12 @@
 // The parts that all views are made of.
 
 import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
 import type { Loaded } from "./api";
+import { duration } from "./format";
 import type { Health, Tone } from "./health";
 import type { Cluster } from "./model";
-import { go, here, type Query } from "./route";
+import { go, here, type Query, withQuery } from "./route";
 
 export interface ViewProps {
   cluster: Cluster;
@@ -46,8 +48,15 @@ export const Problem = ({ children }: Parent) => (
 );
 
 export function Await<T>({ on, children }: { on: Loaded<T>; children: (data: T) => ComponentChildren }) {
-  if (on.error !== undefined) return <Problem>{on.error}</Problem>;
-  return on.data === undefined ? <Note>Asking the cluster…</Note> : children(on.data);
+  if (on.data === undefined)
+    return on.error === undefined ? <Note>Asking the cluster…</Note> : <Problem>{on.error}</Problem>;
+  const age = duration((Date.now() - (on.cameMs ?? 0)) / 1000);
+  return (
+    <>
+      {on.error !== undefined && <Problem>{`${on.error} What is shown is ${age} old.`}</Problem>}
+      {children(on.data)}
+    </>
+  );
 }
 
 /** Rows without a value are left out. */
@@ -102,9 +111,37 @@ export function Find({ query, hint }: { query: Query; hint: string }) {
   );
 }
 
+/** An address, a port or a name that ends in a number is no part of a longer one. */
 export function isFound(query: Query, ...texts: string[]): boolean {
-  const wanted = (query.find ?? "").trim().toLowerCase();
-  return texts.some((text) => text.toLowerCase().includes(wanted));
+  const wanted = (query.find ?? "").trim();
+  const before = /^\d/.test(wanted) ? "(?<![\\d.])" : "";
+  const after = /\d$/.test(wanted) ? "(?!\\.?\\d)" : "";
+  const pattern = new RegExp(before + wanted.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&") + after, "i");
+  return texts.some((text) => pattern.test(text));
+}
+
+/** A search that runs when it is sent. Its text is the query's `q`. */
+export function Search({ wanted, hint, again }: { wanted: string; hint: string; again: () => void }) {
+  const [text, setText] = useState(wanted);
+  const search = (event: Event) => {
+    event.preventDefault();
+    if (text === wanted) again();
+    else go(withQuery(location.pathname, { q: text }));
+  };
+  return (
+    <form onSubmit={search}>
+      <input
+        type="search"
+        aria-label={hint}
+        placeholder={hint}
+        value={text}
+        onInput={(event) => setText(event.currentTarget.value)}
+      />
+      <button type="submit" class="primary">
+        Search
+      </button>
+    </form>
+  );
 }
 
 export interface Column<Row> {

@@ -1,5 +1,6 @@
 // glocal edge: takes edges out of service, and back.
 
+#include "tools/glocal/answers.hpp"
 #include "tools/glocal/options.hpp"
 #include "tools/glocal/progress.hpp"
 #include "tools/glocal/table.hpp"
@@ -72,8 +73,27 @@ std::optional<int> outcome_of_drain(const nlohmann::json& edge, bool is_late) {
   return partial;
 }
 
+constexpr std::chrono::milliseconds drain_poll_interval{100};
+
+int await_undone_drain(const node::cluster_state& state, const std::string& edge, const auto& deadline) {
+  for (progress shown; !was_interrupted(); std::this_thread::sleep_for(drain_poll_interval)) {
+    const auto said = ask_nodes(state, {edge}, "/api/v1/status").front();
+    if (at(said.body, {"edge", "ready"}) == true && at(said.body, {"edge", "draining"}) != true) {
+      progress::clear();
+      std::cout << fmt::format("edge {} is no longer drained\n", edge);
+      return done;
+    }
+    if (!said.is_given() || std::chrono::steady_clock::now() > deadline) {
+      complain(fmt::format("the drain is undone, but {} {}; it takes traffic once it runs and reaches the store", edge,
+                           said.is_given() ? "has not confirmed that" : "does not answer"));
+      return unreachable;
+    }
+    shown.show("waiting for " + edge);
+  }
+  return interrupted;
+}
+
 int drain_edge(const edge_options& options) {
-  constexpr std::chrono::milliseconds poll_interval{100};
   int code = done;
   auto nodes = store_nodes::find(options.how, code);
   if (!nodes)
@@ -82,10 +102,8 @@ int drain_edge(const edge_options& options) {
   const nlohmann::json order{{"edge", options.edge}, {"undo", options.undo}, {"force", options.force}};
   auto reply =
       nodes->call("/api/v1/edge/drain", order.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace), true);
-  if (reply.status == 200 && options.undo) {
-    std::cout << fmt::format("edge {} takes traffic again\n", options.edge);
-    return done;
-  }
+  if (reply.status == 200 && options.undo)
+    return await_undone_drain(nodes->state(), options.edge, deadline);
   progress shown;
   for (; reply.status == 200 && !was_interrupted(); reply = nodes->call("/api/v1/edges", std::nullopt, true)) {
     progress::clear();
@@ -94,7 +112,7 @@ int drain_edge(const edge_options& options) {
         if (const auto outcome = outcome_of_drain(edge, std::chrono::steady_clock::now() > deadline))
           return *outcome;
     shown.show("waiting for the traffic to leave " + options.edge);
-    std::this_thread::sleep_for(poll_interval);
+    std::this_thread::sleep_for(drain_poll_interval);
   }
   return was_interrupted() ? interrupted : complain_of(reply);
 }

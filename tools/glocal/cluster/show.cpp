@@ -2,9 +2,9 @@
 // shown as '-'; a node that does not answer makes the answer partial.
 
 #include "base/escape.hpp"
+#include "node/health/cluster_health.hpp"
 #include "tools/glocal/answers.hpp"
 #include "tools/glocal/cluster/clusters.hpp"
-#include "tools/glocal/store/fault_tolerance.hpp"
 #include "tools/glocal/store/store.hpp"
 #include "tools/glocal/table.hpp"
 
@@ -12,6 +12,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <format>
 #include <iostream>
 #include <map>
 #include <set>
@@ -42,7 +43,7 @@ std::string peers_up(const json& peers) {
       std::count_if(peers.begin(), peers.end(), [](const auto& peer) { return at(peer, {"state"}) == "up"; });
   std::string suspects;
   for (const auto& peer : peers)
-    if (is_suspected(peer))
+    if (node::is_suspected(peer))
       suspects += ' ' + cell(at(peer, {"node"}));
   // A node connects to a peer when it first needs it, and edges do not need each other.
   const auto lost = std::count_if(peers.begin(), peers.end(), [](const auto& peer) {
@@ -162,11 +163,24 @@ std::string store_problems(const std::vector<answer>& answers) {
   return out;
 }
 
+std::string health_text(const node::cluster_health& health) {
+  constexpr std::size_t most_concerns = 20;
+  auto out = std::format("{}: {}\n", to_string(health.level), health.summary());
+  for (const auto& each : health.concerns | std::views::take(most_concerns)) {
+    // It may quote a function's output.
+    append_escaped(out, "  " + each.title + (each.detail.empty() ? "" : ": " + each.detail), escape_quotes::no);
+    out += '\n';
+  }
+  if (health.concerns.size() > most_concerns)
+    out += std::format("  and {} more\n", health.concerns.size() - most_concerns);
+  return out;
+}
+
 void print_status(const node::cluster_state& state, const std::vector<answer>& answers,
-                  const fault_tolerance& tolerance) {
+                  const node::cluster_health& health) {
   std::cout << "cluster " << state.cluster << " (" << state.config.string() << ")"
             << (state.holder ? ", " + std::string{to_string(state.phase)} : "") << '\n'
-            << tolerance.summary << "\n\n";
+            << health_text(health) << health.tolerance.summary << "\n\n";
   table nodes{{"NODE", "ROLES", "READY", "PID", "UPTIME", "PEERS UP", "TLS"}};
   table edges{{"EDGE", "FLOWS", "PACKET-INS", "EXACT HITS", "OFFLOAD", "HELD", "SET-UP p50/p99 us", "DROPS"}};
   table instances{{"INSTANCE", "CLASS", "EDGE", "HEALTHY", "FLOWS", "PACKETS"}};
@@ -227,28 +241,28 @@ void print_status(const node::cluster_state& state, const std::vector<answer>& a
 }
 
 /// A node that has not answered is not waited for a second time.
-fault_tolerance ask_tolerance(const node::cluster_state& state, const std::vector<answer>& answers) {
-  std::map<std::string, json> statuses, reports;
-  for (const auto& one : answers)
+node::cluster_health ask_cluster_health(const node::cluster_state& state, const std::vector<answer>& answers) {
+  node::node_reports reports;
+  std::vector<std::string> stores;
+  for (const auto& one : answers) {
+    reports[one.node] = {one.is_given() ? one.body : json{}, {}, one.error};
+    if (one.is_given() && one.body.contains("store"))
+      stores.push_back(one.node);
+  }
+  for (auto& one : ask_nodes(state, stores, "/api/v1/store/status"))
     if (one.is_given())
-      statuses[one.node] = one.body;
-  std::vector<std::string> asked;
-  for (const auto& name : nodes_with_store(state))
-    if (!statuses.contains(name))
-      reports[name] = json{};
-    else if (statuses[name].contains("store"))
-      asked.push_back(name);
-  for (auto& one : ask_nodes(state, asked, "/api/v1/store/status"))
-    reports[one.node] = one.is_given() ? std::move(one.body) : json{};
-  return judge_tolerance(join_reports(reports), statuses);
+      reports[one.node].store = std::move(one.body);
+  // A lab runs on when its file is gone.
+  return node::judge_health(node::load_cluster_file(state.config).value_or(node::cluster_config{}), reports);
 }
 
 int status_once(const view_options& options, const node::cluster_state& state) {
   const auto answers = ask_all(state, "/api/v1/status");
-  const auto tolerance = ask_tolerance(state, answers);
+  const auto health = ask_cluster_health(state, answers);
+  const auto& tolerance = health.tolerance;
   clear_screen(options);
   if (options.format == output::table) {
-    print_status(state, answers, tolerance);
+    print_status(state, answers, health);
   } else {
     json nodes = json::array();
     for (const auto& one : answers) {
@@ -260,6 +274,7 @@ int status_once(const view_options& options, const node::cluster_state& state) {
     std::cout << dump({{"cluster", state.cluster},
                        {"config", state.config.string()},
                        {"phase", to_string(state.phase)},
+                       {"health", to_json(health)},
                        {"can_serve", tolerance.can_serve},
                        {"failures_tolerated", tolerance.failures ? json(*tolerance.failures) : json{}},
                        {"summary", tolerance.summary},
@@ -267,8 +282,10 @@ int status_once(const view_options& options, const node::cluster_state& state) {
                       options.watch);
   }
   std::cout.flush();
-  const auto code = code_of(answers);
-  return code == done && !tolerance.can_serve ? failed : code;
+  (void)code_of(answers); // it names those that do not answer
+  return health.level == node::health_level::failing   ? failed
+         : health.level == node::health_level::unknown ? unreachable
+                                                       : done;
 }
 
 } // namespace

@@ -1,9 +1,9 @@
 #include "tools/glocal/console/cluster_watch.hpp"
 
 #include "node/faults/fault_log.hpp"
+#include "node/health/cluster_health.hpp"
 #include "tools/glocal/console/node_rates.hpp"
 #include "tools/glocal/flows/traffic_view.hpp"
-#include "tools/glocal/store/fault_tolerance.hpp"
 
 #include <algorithm>
 
@@ -105,11 +105,13 @@ void cluster_watch::sample_tables() {
   for (const auto* name : {"instances", "links", "edges", "catalogue"}) {
     auto said = ask_any(some, some.nodes, std::string{"/api/v1/"} + name, sample_timeout);
     if (!said.is_given()) {
-      tables = {{"error", some.nodes.empty() ? "no node answers" : "node " + said.node + ": " + said.error}};
-      break;
+      const std::scoped_lock lock{mutex_};
+      tables_["error"] = some.nodes.empty() ? "no node answers" : "node " + said.node + ": " + said.error;
+      return;
     }
     tables.update(said.body);
   }
+  tables["read_ms"] = node::unix_milliseconds();
   const std::scoped_lock lock{mutex_};
   tables_ = std::move(tables);
 }
@@ -131,7 +133,8 @@ void cluster_watch::extend_history() {
 void cluster_watch::check_suspects() {
   for (const auto& [name, sample] : latest())
     for (const auto& peer : list(at(sample->status.body, {"peers"})))
-      if (const auto task = node_tasks_.find(cell(at(peer, {"node"}))); is_suspected(peer) && task != node_tasks_.end())
+      if (const auto task = node_tasks_.find(cell(at(peer, {"node"})));
+          node::is_suspected(peer) && task != node_tasks_.end())
         task->second.hurry();
 }
 
@@ -161,10 +164,6 @@ json cluster_watch::node_picture(const std::string& name, const node_sample& sam
     out["error"] = sample.status.error;
     return out;
   }
-  out["suspects"] = json::array();
-  for (const auto& peer : list(at(sample.status.body, {"peers"})))
-    if (is_suspected(peer))
-      out["suspects"].push_back(at(peer, {"node"}));
   (out["status"] = sample.status.body).erase("peers");
   if (!sample.rates.is_null()) {
     out["rates"] = sample.rates;
@@ -178,6 +177,7 @@ json cluster_watch::picture() const {
            {"period_ms", period_.count()},
            {"events_added", events().added()},
            {"faults", feed_->active_faults()},
+           {"allows_faults", state_.holder.has_value() || config_.allows_faults},
            {"nodes", json::array()}};
   {
     const std::scoped_lock lock{mutex_};
@@ -185,21 +185,19 @@ json cluster_watch::picture() const {
     out["history"] = history_;
   }
   const auto now = latest();
-  std::map<std::string, json> statuses, store_reports;
+  node::node_reports reports;
   std::vector<traffic_sample> traffic;
   for (const auto& name : state_.nodes) {
     const auto& sample = *now.at(name);
     out["nodes"].push_back(node_picture(name, sample));
-    if (sample.status.is_given())
-      statuses[name] = sample.status.body;
-    if (const auto& roles = out["nodes"].back()["roles"]; std::count(roles.begin(), roles.end(), "store") > 0)
-      store_reports[name] = sample.store;
+    reports[name] = {sample.status.is_given() ? sample.status.body : json{}, sample.store, sample.status.error};
     if (!sample.rates.is_null())
       traffic.push_back({name, sample.traffic_before, sample.traffic, sample.seconds});
   }
-  const auto store = join_reports(store_reports);
-  const auto tolerance = judge_tolerance(store, statuses);
-  out["store"] = to_json(store);
+  const auto health = node::judge_health(config_, reports);
+  const auto& tolerance = health.tolerance;
+  out["health"] = to_json(health);
+  out["store"] = to_json(health.store);
   out["tolerance"] = {{"can_serve", tolerance.can_serve},
                       {"failures", tolerance.failures ? json(*tolerance.failures) : json{}},
                       {"summary", tolerance.summary}};

@@ -3,8 +3,8 @@
 // and any number of pages cost the nodes the same. A larger cluster is asked less often; an event, or a stream of
 // events that breaks, has its node and the global tables asked at once.
 //
-// Invariant: of a node or table whose last answer is missing, the picture has the reason and no numbers.
-// Threading: thread-safe.
+// Invariant: of a node whose last answer is missing, the picture has the reason and no numbers. Tables that can't be
+// read stay, with the reason and their time. Threading: thread-safe.
 
 #include "tools/glocal/answers.hpp"
 #include "tools/glocal/events/event_feed.hpp"

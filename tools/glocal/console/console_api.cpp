@@ -4,6 +4,7 @@
 #include "node/process.hpp"
 #include "tools/glocal/console/console_commands.hpp"
 #include "tools/glocal/console/flow_query.hpp"
+#include "tools/glocal/events/incidents.hpp"
 #include "tools/glocal/flows/flow_survival.hpp"
 #include "tools/glocal/flows/flow_usage.hpp"
 #include "tools/glocal/flows/translated_flows.hpp"
@@ -20,8 +21,8 @@ namespace {
 constexpr std::size_t most_flows_shown = 200, most_events_shown = 500;
 /// Of a table with millions of flows, a search reads so long.
 constexpr std::chrono::seconds flow_search_time{10};
-/// `edge drain` waits for 30 s, and an injector for 40.
-constexpr std::chrono::seconds console_command_time{60};
+/// The pages offer to wait for up to half an hour.
+constexpr std::chrono::minutes console_command_time{35};
 
 /// Only what the pages show: the user's own token may read all tables.
 std::string relayed_target(const std::string& resource, const node::api_query& query) {
@@ -36,7 +37,7 @@ std::string relayed_target(const std::string& resource, const node::api_query& q
 
 void require_store_read(int code) {
   if (code == unreachable)
-    throw node::api_refusal{503, "no node can read the store"};
+    throw node::api_refusal{503, "No node can read the store now. See the Store view, and try again."};
 }
 
 /// Gives each step the words that `glocal trace` prints for it.
@@ -60,7 +61,8 @@ json console_api::get(const std::string& name, node::api_query query) const {
     return out;
   }
   if (name == "events") {
-    auto entries = folded_events(watch_.events().events(query["kind"]));
+    const auto events = watch_.events().events(query["kind"]);
+    auto entries = query["kind"].empty() ? incidents_of(events) : folded_events(events);
     entries.erase(entries.begin(), entries.end() - std::min<std::ptrdiff_t>(std::ssize(entries), most_events_shown));
     return entries;
   }
@@ -83,7 +85,7 @@ json console_api::get(const std::string& name, node::api_query query) const {
 node::cluster_state console_api::readers() const {
   auto some = watch_.answering(2);
   if (some.nodes.empty())
-    throw node::api_refusal{503, "no node answers"};
+    throw node::api_refusal{503, "No node answers. Check that the cluster runs, and that this machine reaches it."};
   return some;
 }
 
@@ -150,6 +152,8 @@ json console_api::run(const json& request) const {
   auto arguments = console_arguments(request, state_.holder ? state_.cluster : state_.config.string(), allows_changes_);
   if (!arguments)
     throw node::api_refusal{arguments.error().status, arguments.error().reason};
+  if (at(request, {"only_show"}) == true)
+    return {{"line", command_line_of(*arguments)}};
   arguments->insert(arguments->begin(), "/proc/self/exe");
   const auto ran = node::run({.argv = *arguments,
                               .timeout = console_command_time,

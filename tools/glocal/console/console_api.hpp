@@ -2,12 +2,12 @@
 // What the console's pages ask of `glocal ui`. It is no public interface: both ends are in one program.
 //
 //   GET  /api/cluster                        the live picture (cluster_watch.hpp)
-//   GET  /api/events?kind=K                  the newest entries of the timeline
+//   GET  /api/events?kind=K                  the newest entries of the timeline; without K, as incidents
 //   GET  /api/flows?q=WORDS                  the first flows that match, with their chains
 //   GET  /api/paths?service=S                its paths
 //   GET  /api/nodes/RESOURCE?node=N&...      a resource of the nodes' API from node N, or from each
 //   GET  /api/global/RESOURCE?...            one that any node can give
-//   POST /api/run                            a command (console_commands.hpp)
+//   POST /api/run                            a command (console_commands.hpp); with "only_show", its `line`
 //
 // Threading: thread-safe; each call may block for seconds.
 

@@ -11,32 +11,34 @@ namespace {
 struct offered_command {
   std::string name;
   bool changes;
-  /// What a request may set, and what is always given.
-  std::vector<std::string> options, fixed;
+  /// What a request may set, with a value and without; and what is always given.
+  std::vector<std::string> options{}, flags{}, fixed{};
 };
 
 const std::vector<offered_command> offered_commands{
-    {"chain explain", false, {}, {"--output=json"}},
-    {"trace", false, {"live"}, {"--count=3", "--for=5s", "--output=json"}},
-    {"actors trace", false, {"node"}, {"--count=50", "--for=2s", "--output=json"}},
-    {"vnf drain", true, {"undo"}, {"--no-wait"}},
-    {"vnf move", true, {"to"}, {"--no-wait"}},
-    {"edge drain", true, {"undo"}, {}},
-    {"store drain", true, {"undo"}, {}},
-    {"fault kill", true, {"for"}, {}},
-    {"fault pause", true, {"for"}, {}},
-    {"fault partition", true, {"for"}, {}},
-    {"fault link", true, {"for", "delay", "loss"}, {}},
-    {"fault vnf", true, {"for", "kill", "swallow", "slow"}, {}},
-    {"fault actor", true, {"for", "node", "kill", "stall"}, {}},
-    {"fault heal", true, {}, {}},
+    {"chain explain", false, {}, {}, {"--output=json"}},
+    {"subscriber show", false, {}, {}, {"--output=json"}},
+    {"nat who", false, {"at"}, {}, {"--output=json"}},
+    {"trace", false, {"live", "simulate", "count", "for"}, {}, {"--output=json"}},
+    {"actors trace", false, {"node"}, {}, {"--count=50", "--for=2s", "--output=json"}},
+    {"vnf drain", true, {"timeout"}, {"undo"}},
+    {"vnf move", true, {"to", "timeout"}},
+    {"edge drain", true, {}, {"undo"}},
+    {"store drain", true, {"timeout"}, {"undo", "wait"}},
+    {"fault kill", true, {"for"}},
+    {"fault pause", true, {"for"}},
+    {"fault partition", true, {"for"}},
+    {"fault link", true, {"for", "delay", "loss"}},
+    {"fault vnf", true, {"for", "slow"}, {"kill", "swallow"}},
+    {"fault actor", true, {"for", "node"}, {"kill", "stall"}},
+    {"fault heal", true},
 };
 
 bool is_plain_argument(const nlohmann::json& value) {
   constexpr std::size_t max_argument_bytes = 500;
   const auto* text = value.get_ptr<const std::string*>();
   return text != nullptr && !text->empty() && text->size() <= max_argument_bytes && text->front() != '-' &&
-         text->find('\0') == std::string::npos;
+         !text->contains('\0');
 }
 
 } // namespace
@@ -55,18 +57,39 @@ console_arguments(const nlohmann::json& request, const std::string& cluster, boo
   std::istringstream words{offered->name};
   for (std::string word; words >> word;)
     out.push_back(word);
-  out.push_back("--cluster=" + cluster);
-  out.insert(out.end(), offered->fixed.begin(), offered->fixed.end());
-  for (const auto& [name, value] : at(request, {"options"}).items()) {
-    if (std::ranges::count(offered->options, name) == 0 || (value != true && !is_plain_argument(value)))
-      return deny(400, "option '" + name + "' is unknown, is empty, or begins with '-'");
-    // With `=`, an option that wants a value does not take the next argument for it.
-    out.push_back("--" + name + "=" + (value == true ? "true" : value.get<std::string>()));
-  }
   if (const auto& target = at(request, {"target"}); is_plain_argument(target))
-    out.insert(out.end(), {"--", target.get<std::string>()});
+    out.push_back(target.get<std::string>());
   else if (!target.is_null())
-    return deny(400, "the target must be a name that does not begin with '-'");
+    return deny(400, "give a name or an address that does not begin with '-'");
+  for (const auto& [name, value] : at(request, {"options"}).items()) {
+    const bool is_flag = value == true;
+    if (!std::ranges::contains(is_flag ? offered->flags : offered->options, name) ||
+        !(is_flag || is_plain_argument(value)))
+      return deny(400, "option '" + name + "' is unknown, is empty, or begins with '-'");
+    out.push_back("--" + name);
+    if (!is_flag)
+      out.push_back(value.get<std::string>());
+  }
+  out.append_range(offered->fixed);
+  out.insert(out.end(), {"--cluster", cluster});
+  return out;
+}
+
+std::string command_line_of(const std::vector<std::string>& arguments) {
+  std::string out = "glocal";
+  for (const auto& word : arguments) {
+    const auto is_plain = [](char c) {
+      return std::isalnum(static_cast<unsigned char>(c)) != 0 || std::string_view{"%+,-./:=@_"}.contains(c);
+    };
+    if (std::ranges::all_of(word, is_plain)) {
+      out.append(" ").append(word);
+      continue;
+    }
+    out += " '";
+    for (const char c : word)
+      out += c == '\'' ? R"('\'')" : std::string{c};
+    out += '\'';
+  }
   return out;
 }
 

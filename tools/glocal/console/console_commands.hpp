@@ -19,4 +19,7 @@ namespace glocal::cli {
 [[nodiscard]] expected<std::vector<std::string>, node::api_denial>
 console_arguments(const nlohmann::json& request, const std::string& cluster, bool allows_changes);
 
+/// As it would be typed into a shell.
+[[nodiscard]] std::string command_line_of(const std::vector<std::string>& arguments);
+
 } // namespace glocal::cli

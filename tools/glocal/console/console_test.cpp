@@ -25,15 +25,15 @@ TEST_CASE("the console's data needs its token, at its own address") {
 
 TEST_CASE("a request becomes one offered command") {
   const auto move = R"({"command": "vnf move", "target": "fw 1", "options": {"to": "dc2"}})"_json;
-  CHECK(*console_arguments(move, "lab", true) ==
-        std::vector<std::string>{"vnf", "move", "--cluster=lab", "--no-wait", "--to=dc2", "--", "fw 1"});
+  CHECK(command_line_of(*console_arguments(move, "it's", true)) ==
+        R"(glocal vnf move 'fw 1' --to dc2 --cluster 'it'\''s')");
   CHECK(console_arguments(move, "lab", false).error().status == 403);
   CHECK(console_arguments(R"({"command": "trace", "options": {"live": "any"}})"_json, "lab", false));
   for (const auto* wrong :
        {R"({})", R"({"command": "exec"})", R"({"command": "trace", "options": {"replace": true}})",
-        R"({"command": "trace", "options": {"live": ""}})", R"({"command": "trace", "options": ["live"]})",
-        R"({"command": "edge drain", "target": "--force"})", R"({"command": "edge drain", "target": ["a"]})",
-        R"({"command": "edge drain", "target": "a\u0000b"})"}) {
+        R"({"command": "trace", "options": {"live": ""}})", R"({"command": "trace", "options": {"live": true}})",
+        R"({"command": "trace", "options": ["live"]})", R"({"command": "edge drain", "target": "--force"})",
+        R"({"command": "edge drain", "target": ["a"]})", R"({"command": "edge drain", "target": "a\u0000b"})"}) {
     INFO(wrong);
     const auto refused = console_arguments(json::parse(wrong), "lab", true);
     REQUIRE(!refused);
@@ -44,11 +44,11 @@ TEST_CASE("a request becomes one offered command") {
 TEST_CASE("flows are found by address, port, service and subscriber") {
   const json flow{{"tuple", "tcp 10.1.0.70:51514 > 203.0.113.9:8080"}, {"service", "web"}, {"subscriber", "Line 4711"}};
   for (const auto* text :
-       {"", "10.1.0.70", "203.0.113.0/24", "8080", ":8080", "10.1.0.70:51514", " TCP  web ", "line 47"}) {
+       {"", "10.1.0.70", "203.0.113.0/24", "8080", ":8080", "10.1.0.70:51514", " TCP  web ", "lin 4711"}) {
     INFO(text);
     CHECK(flow_query{text}.matches(flow));
   }
-  for (const auto* text : {"10.1.0.7", "80", "10.2.0.0/16", "udp", "web 443", "10.1.0.70:8080", "4712"}) {
+  for (const auto* text : {"10.1.0.7", "80", "10.2.0.0/16", "udp", "web 443", "10.1.0.70:8080", "471"}) {
     INFO(text);
     CHECK(!flow_query{text}.matches(flow));
   }

@@ -38,7 +38,10 @@ bool flow_query::matches(const nlohmann::json& flow) const {
   const auto label = lower_case_words(subscriber.is_string() ? subscriber.get<std::string>() : "");
   return std::ranges::all_of(words_, [&](const std::string& word) {
     return std::ranges::count(whole_words, word) > 0 || (tuple && fits_an_end(word, *tuple)) ||
-           std::ranges::any_of(label, [&](const std::string& part) { return part.find(word) != std::string::npos; });
+           std::ranges::any_of(label, [&](const std::string& part) {
+             // An address or a number is no part of a longer one.
+             return std::isdigit(static_cast<unsigned char>(word.front())) != 0 ? part == word : part.contains(word);
+           });
   });
 }
 

@@ -5,6 +5,7 @@
 #include "tools/glocal/answers.hpp"
 #include "tools/glocal/cluster/clusters.hpp"
 #include "tools/glocal/events/event_feed.hpp"
+#include "tools/glocal/events/incidents.hpp"
 #include "tools/glocal/faults/fault_control.hpp"
 #include "tools/glocal/options.hpp"
 
@@ -20,6 +21,7 @@ struct events_options {
   view_options view;
   /// Empty: all.
   std::string kind;
+  bool as_incidents = false;
 };
 
 /// Long enough for all nodes to tell of the same thing, which is then one line.
@@ -32,16 +34,19 @@ std::string event_line(const nlohmann::json& entry) {
   const auto who = nodes.empty() ? "-" : nodes.size() == 1 ? cell(nodes[0]) : fmt::format("{} nodes", nodes.size());
   const auto times =
       entry["count"] > std::max<std::size_t>(nodes.size(), 1) ? " (" + cell(entry["count"]) + " times)" : "";
+  std::string more;
+  if (const auto& away = at(entry, {"away"}); away.is_array())
+    more = fmt::format(" [{} events; {}]", entry["events"].size(), away.empty() ? "over" : "still away: " + cell(away));
   std::string out; // it may quote a function's output
   append_escaped(out,
                  fmt::format("{:%F %T}.{:03}  {:<8}  {:<12}  {}{}", fmt::localtime(std::time_t{time_us / 1'000'000}),
-                             time_us / 1000 % 1000, cell(entry["kind"]), who, cell(entry["text"]), times),
+                             time_us / 1000 % 1000, cell(entry["kind"]), who, cell(entry["text"]), times + more),
                  escape_quotes::no);
   return out + '\n';
 }
 
 void print_events(const events_options& options, const std::vector<cluster_event>& events) {
-  const auto entries = folded_events(events);
+  const auto entries = options.as_incidents ? incidents_of(events) : folded_events(events);
   if (options.view.format == output::json && !options.view.watch)
     std::cout << dump({{"events", entries}}, false);
   else
@@ -106,14 +111,17 @@ int show_events(const events_options& options) {
 
 void add_events_command(CLI::App& app, int& result) {
   const auto options = std::make_shared<events_options>();
-  auto* events = command(app, "events", "Show the timeline of re-steers, scaling, fail-overs, changes and faults",
-                         "  glocal events\n  glocal events --watch\n  glocal events --kind failover -o json");
+  auto* events =
+      command(app, "events", "Show the timeline of re-steers, scaling, fail-overs, changes and faults",
+              "  glocal events --incidents\n  glocal events --watch\n  glocal events --kind failover -o json");
   add_cluster(events, options->view.cluster);
   add_format(events, options->view.format);
   events->add_flag("--watch,-w", options->view.watch, "go on with new events until Ctrl-C");
   events->add_option("--kind", options->kind, "only steering, scaling, failover, health, change or fault")
       ->check(CLI::IsMember(std::vector<std::string>{event_kind_names.begin(), event_kind_names.end()}))
       ->option_text("KIND");
+  events->add_flag("--incidents", options->as_incidents, "one line for all that belongs to one failure")
+      ->excludes("--watch", "--kind");
   events->callback([options, &result] { result = show_events(*options); });
 }
 

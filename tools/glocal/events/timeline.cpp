@@ -24,8 +24,12 @@ std::int64_t unix_microseconds(const json& value, double unit_us) {
 } // namespace
 
 cluster_event told_event(const std::string& node, const json& told) {
-  return {unix_microseconds(at(told, {"time_us"}), 1), node, cell(at(told, {"kind"})), cell(at(told, {"text"})),
-          at(told, {"problem"}) == true};
+  return {unix_microseconds(at(told, {"time_us"}), 1),
+          node,
+          cell(at(told, {"kind"})),
+          cell(at(told, {"text"})),
+          at(told, {"problem"}) == true,
+          at(told, {"subject"}).is_string() ? cell(at(told, {"subject"})) : ""};
 }
 
 std::vector<cluster_event> fault_events(const json& records) {
@@ -34,12 +38,13 @@ std::vector<cluster_event> fault_events(const json& records) {
     const auto name = "fault " + cell(at(record, {"id"})), what = cell(at(record, {"what"}));
     const auto began = unix_microseconds(at(record, {"began"}), 1000);
     const auto ended = unix_microseconds(at(record, {"ended"}), 1000);
-    out.push_back({began, "", "fault", std::string{name}.append(" injected: ").append(what), true});
     // The kill of a function or an actor is recorded as a fault that takes no time.
     const auto until = unix_microseconds(at(record, {"until"}), 1000);
     const bool was_instant = until != 0 && until - began < shortest_fault_us;
+    out.push_back(
+        {began, "", "fault", std::string{name}.append(" injected: ").append(what), true, was_instant ? "" : name});
     if (ended != 0 && !was_instant)
-      out.push_back({ended, "", "fault", std::string{name}.append(" is over: ").append(what), false});
+      out.push_back({ended, "", "fault", std::string{name}.append(" is over: ").append(what), false, name});
   }
   return out;
 }

@@ -19,6 +19,8 @@ struct cluster_event {
   /// Who tells it; empty for an injected fault.
   std::string node, kind, text;
   bool is_problem = false;
+  /// As of node_event.
+  std::string subject{};
 
   bool operator==(const cluster_event&) const = default;
   auto operator<=>(const cluster_event&) const = default;

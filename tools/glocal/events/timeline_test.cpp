@@ -1,6 +1,7 @@
 #include "tools/glocal/events/timeline.hpp"
 
 #include "base/events.hpp"
+#include "tools/glocal/events/incidents.hpp"
 
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
@@ -44,6 +45,39 @@ TEST_CASE("what many nodes say at once is one entry") {
       folded_events({{1, "a", "health", "lost c"}, {2, "b", "health", "lost c"}, {9'000'000, "a", "health", "lost c"}});
   REQUIRE(entries.size() == 2);
   CHECK(entries[0]["nodes"] == nlohmann::json::array({"a", "b"}));
+}
+
+TEST_CASE("a lost node is one incident, which its return ends however late") {
+  constexpr std::int64_t s = 1'000'000;
+  std::vector<cluster_event> events{
+      {1 * s, "a", "health", "node a is up", false, "node a"}, {20 * s, "a", "health", "lost c", true, "node c"},
+      {21 * s, "c", "health", "lost b", true, "node b"},       {22 * s, "b", "failover", "took over"},
+      {23 * s, "b", "change", "catalogue change 7"},           {99 * s, "b", "steering", "re-steered"}};
+  auto entries = incidents_of(events);
+  REQUIRE(entries.size() == 4);
+  CHECK(entries[1]["text"] == "lost c");
+  CHECK(entries[1]["away"] == nlohmann::json::array({"node b", "node c"}));
+  events.push_back({500 * s, "a", "health", "connected to c again", false, "node c"});
+  events.push_back({501 * s, "c", "steering", "re-steered back"});
+  entries = incidents_of(events);
+  REQUIRE(entries.size() == 4);
+  CHECK(entries[1]["events"].size() == 5);
+  CHECK(entries[1]["away"].empty());
+}
+
+TEST_CASE("incidents lose no event") {
+  const auto seed = GENERATE(range(1U, 200U));
+  INFO("seed " << seed);
+  std::mt19937 random{seed};
+  std::vector<cluster_event> events;
+  for (std::int64_t time = 0; events.size() < 40; time += 1 + static_cast<std::int64_t>(random() % 15'000'000))
+    events.push_back({time, std::to_string(random() % 3), std::string{event_kind_names.at(random() % 6)}, "words",
+                      random() % 2 == 0, random() % 4 == 0 ? "" : "node " + std::to_string(random() % 3)});
+  std::size_t count = 0;
+  for (const auto& entry : incidents_of(events))
+    for (const auto& each : entry.value("events", nlohmann::json::array({entry})))
+      count += each["count"].get<std::size_t>();
+  CHECK(count == events.size());
 }
 
 TEST_CASE("folding loses no event, and keeps each node's last word last") {

@@ -3,6 +3,8 @@
 #include "tools/glocal/answers.hpp"
 #include "tools/glocal/catalogue/catalogue.hpp"
 #include "tools/glocal/cluster/clusters.hpp"
+#include "tools/glocal/flows/flow_table.hpp"
+#include "tools/glocal/flows/flow_usage.hpp"
 #include "tools/glocal/flows/flows.hpp"
 #include "tools/glocal/flows/traffic_view.hpp"
 #include "tools/glocal/table.hpp"
@@ -11,6 +13,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <format>
 #include <iostream>
 #include <thread>
 
@@ -29,6 +32,40 @@ std::string like(const std::string& tuple) {
   if (other->destination_port == 0) // a 3-tuple
     other->destination_port = 1;
   return to_string(*other);
+}
+
+/// What the flow's edge has kept of its choice; null if nothing, or only that of the tuple's earlier flow.
+json choice_of(const node::cluster_state& state, json flow) {
+  constexpr double slack_s = 3;
+  usage_book usage;
+  usage.read(state, json::array({flow}));
+  usage.add_to(flow);
+  const auto said = ask_nodes(state, {cell(at(flow, {"initiator"}))},
+                              "/api/v1/flows/decision?tuple=" + query_value(cell(at(flow, {"tuple"}))) +
+                                  "&tenant=" + cell(at(flow, {"tenant"})))
+                        .front();
+  const auto &chosen = at(said.body, {"age_s"}), &begun = at(flow, {"usage", "age_s"});
+  return chosen.is_number() && (!begun.is_number() || chosen <= begun.get<double>() + slack_s) ? said.body : json{};
+}
+
+/// In sentences.
+std::vector<std::string> why_its_chain(const json& flow, const json& path, const json& choice) {
+  const auto edge = cell(at(flow, {"initiator"})), service = cell(at(flow, {"service"}));
+  std::vector out{std::format("It matched service {} at edge {}.", service, edge)};
+  if (choice.is_null()) {
+    out.push_back(
+        std::format("{} no longer has the loads that it weighed then. It keeps a sample of its latest choices.", edge));
+    return out;
+  }
+  out.push_back(std::format("{} ago it chose {}: {}.", shown_seconds(choice.value("age_s", 0.0)),
+                            chain_text(at(choice, {"chain"})), cell(at(choice, {"reason"}))));
+  for (const auto& each : list(at(choice, {"candidates"})))
+    out.push_back(std::format("{} at {} had {} flows then{}.", cell(at(each, {"instance"})), cell(at(each, {"node"})),
+                              cell(at(each, {"flows"})), at(each, {"chosen"}) == true ? ", and was chosen" : ""));
+  if (at(path, {"instances"}) != at(choice, {"chain"}))
+    out.push_back(
+        std::format("Since then it was re-steered to {}; the events say why.", chain_text(at(path, {"instances"}))));
+  return out;
 }
 
 int top_once(const top_options& options, const node::cluster_state& state) {
@@ -94,8 +131,16 @@ int chain_explain(const view_options& options, const std::string& text) {
   asking.at = initiator;
   int code = done;
   const auto now = foretell(asking, like(tuple), code);
+  const auto choice = choice_of(*found.state, flow);
+  const auto why = why_its_chain(flow, path, choice);
   if (options.format == output::json) {
-    std::cout << dump({{"flow", flow}, {"path", path}, {"chain", chain}, {"now", now.value_or(json{})}}, false);
+    std::cout << dump({{"flow", flow},
+                       {"path", path},
+                       {"chain", chain},
+                       {"why", why},
+                       {"then", choice},
+                       {"now", now.value_or(json{})}},
+                      false);
     return code;
   }
   std::cout << tuple << "\nservice " << cell(at(flow, {"service"})) << ", decided by " << initiator << " (version "
@@ -105,7 +150,9 @@ int chain_explain(const view_options& options, const std::string& text) {
   for (const auto& each : chain)
     out.add({cell(at(each, {"name"})), cell(at(each, {"class"})), cell(at(each, {"node"})), cell(at(each, {"phase"})),
              cell(at(each, {"healthy"})), cell(at(each, {"flows"}))});
-  std::cout << out.text();
+  std::cout << out.text() << '\n';
+  for (const auto& sentence : why)
+    std::cout << sentence << '\n';
   if (now)
     std::cout << "\nAnother flow like it would now go:\n\n" << simulated_tree(at(*now, {"steps"}));
   return code;

@@ -6,8 +6,10 @@
 #include "tools/glocal/flows/flow_ending.hpp"
 #include "tools/glocal/flows/flow_search.hpp"
 #include "tools/glocal/flows/flow_table.hpp"
+#include "tools/glocal/flows/flow_usage.hpp"
 #include "tools/glocal/flows/flows.hpp"
 #include "tools/glocal/sets/nat_commands.hpp"
+#include "tools/glocal/sets/recent_drops.hpp"
 #include "tools/glocal/sets/set_commands.hpp"
 #include "tools/glocal/table.hpp"
 
@@ -186,7 +188,11 @@ int subscriber_show(const set_options& options, const std::string& wanted) {
   if (!found)
     return found.error();
   const auto& state = nodes->state();
-  const auto flows = flows_of_subscriber(state, facts);
+  auto flows = flows_of_subscriber(state, facts);
+  usage_book counted;
+  counted.read(state, flows.records);
+  for (auto& flow : flows.records)
+    counted.add_to(flow);
   const auto paths = list_paths(state, [](const nlohmann::json&) { return true; });
   const auto services = services_of_subscriber(said_by_any(state, "catalogue"), facts);
   const auto instances = instances_of_flows(flows.records, paths.records, said_by_any(state, "instances"));
@@ -197,8 +203,13 @@ int subscriber_show(const set_options& options, const std::string& wanted) {
   const auto blocks = blocks_of_subscriber(*nodes, facts.addresses);
   if (!blocks)
     return blocks.error();
+  const auto drops = drops_of_subscriber(state, facts.addresses, *blocks);
   if (options.how.format == output::json)
-    std::cout << dump({{"holders", facts.holders},
+    std::cout << dump({{"addresses", facts.addresses | std::views::transform([](const auto& own) {
+                                       return to_string(own);
+                                     }) | std::ranges::to<std::vector>()},
+                       {"drops", drops},
+                       {"holders", facts.holders},
                        {"subscribers", metered},
                        {"usage", *used},
                        {"port_blocks", *blocks},
@@ -222,6 +233,7 @@ int subscriber_show(const set_options& options, const std::string& wanted) {
                                                           {"name", "class", "node", "flows"}) +
                                               '\n');
     print_flows(flows.records, paths.records);
+    std::cout << (drops.empty() ? "" : '\n' + drops_table(drops));
   }
   return worse(flows.code, paths.code);
 }

@@ -2,9 +2,9 @@
 // The commands that read and change the global state itself. They use the nodes' HTTP API (docs/api.md), any node
 // that answers.
 
+#include "node/health/store_health.hpp"
 #include "node/launcher/cluster_state.hpp"
 #include "tools/glocal/commands.hpp"
-#include "tools/glocal/store/store_health.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -14,6 +14,8 @@
 #include <vector>
 
 namespace glocal::cli {
+
+using node::node_health, node::slot_health, node::store_health;
 
 struct store_options {
   std::string cluster;

@@ -1,10 +1,10 @@
 // glocal store status: the store's nodes, slots and health.
 
 #include "node/config/config.hpp"
+#include "node/health/store_health.hpp"
 #include "tools/glocal/answers.hpp"
 #include "tools/glocal/cluster/clusters.hpp"
 #include "tools/glocal/store/store.hpp"
-#include "tools/glocal/store/store_health.hpp"
 #include "tools/glocal/table.hpp"
 
 #include <nlohmann/json.hpp>
@@ -45,12 +45,6 @@ std::string failures(const slot_health& slot) {
   return out.empty() ? "-" : out;
 }
 
-std::string state_of(const node_health& node) {
-  if (!node.drained)
-    return "-";
-  return node.copies > 0 ? "draining" : "drained";
-}
-
 std::string domain_of(const node_health& node) {
   return node.failure_domain == node.name ? "-" : node.failure_domain;
 }
@@ -72,9 +66,9 @@ void print_tables(const store_health& health, bool only_wrong) {
                                                         std::to_string(node.copies), std::to_string(node.keys),
                                                         shown_bytes(node.log_bytes), shown_bytes(node.backlog_bytes),
                                                         shown_bytes(node.unflushed_bytes),
-                                                        std::to_string(node.watchers), node.disk, state_of(node)}
+                                                        std::to_string(node.watchers), node.disk, node.state()}
                              : std::vector<std::string>{node.name, "-", "-", "-", "-", "-", "-", "-", "-", "no answer",
-                                                        state_of(node)});
+                                                        node.state()});
   std::cout << nodes.text();
   table slots{{"SLOT", "PRIMARY", "EPOCH", "PLACED", "IN SYNC", "MOVES", "COMMITTED", "LAG", "KEYS", "FAILURE"}};
   bool any = false;
@@ -127,7 +121,7 @@ store_health ask_health(const node::cluster_state& state) {
       continue;
     reports[one.node] = one.reachable && one.status == 0 ? std::move(one.body) : json{};
   }
-  return join_reports(reports);
+  return node::join_reports(reports);
 }
 
 int store_status(const store_status_options& options) {

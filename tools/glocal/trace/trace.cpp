@@ -1,5 +1,6 @@
 // trace: what happens to packets of a running cluster, and what would happen to one.
 
+#include "node/config/config.hpp"
 #include "node/config/config_report.hpp"
 #include "tools/glocal/answers.hpp"
 #include "tools/glocal/cluster/clusters.hpp"
@@ -64,6 +65,33 @@ bool lacks_port(const std::string& refusal) {
 
 bool is_edge(const answer& one) {
   return one.reachable && at(one.body, {"edge"}) == json(true);
+}
+
+/// An edge whose attachment has the longest prefix of this address, or else a border; one that serves it, if any does.
+std::string ingress_of(const node::cluster_state& state, const ip_address& source) {
+  std::map<int, std::map<std::string, std::string>, std::greater<>> by_length;
+  for (const auto config = node::load_cluster_file(state.config).value_or(node::cluster_config{});
+       const auto& edge : config.nodes)
+    for (const auto& attachment : edge.attachments) {
+      if (attachment.is_border())
+        by_length[0].emplace(edge.name, attachment.name);
+      for (const auto& prefix : attachment.prefixes)
+        if (prefix.contains(source))
+          by_length[prefix.length].emplace(edge.name, attachment.name);
+    }
+  if (by_length.empty())
+    return {};
+  const auto& attachments = by_length.begin()->second;
+  std::string out;
+  for (const auto& one :
+       ask_nodes(state, attachments | std::views::keys | std::ranges::to<std::vector>(), "/api/v1/status")) {
+    const auto is_its = [&](const json& cause) { return cell(cause).starts_with(attachments.at(one.node) + ':'); };
+    if (one.is_given() && std::ranges::none_of(list(at(one.body, {"edge", "unusable"})), is_its))
+      return one.node;
+    if (one.is_given())
+      out = one.node;
+  }
+  return out;
 }
 
 /// A trace under way on the edges of one cluster.
@@ -295,6 +323,8 @@ private:
       for (auto& one : traced_packets(steps))
         if (all || !may_go_on(one, read_until_ - packet.last)) {
           packet.is_printed = true;
+          if (read_until_ - packet.last >= function_time)
+            blame_function(one);
           ready.push_back(std::move(one));
         }
     }
@@ -387,11 +417,12 @@ std::optional<json> foretell(const trace_options& options, const std::string& te
   const auto found = find_running(options.cluster);
   if (!found.state)
     return stop(found.code);
-  if (options.at.empty()) {
-    complain("name the packet's ingress edge with --at");
+  const auto edge = options.at.empty() ? ingress_of(*found.state, packet->tuple.source) : options.at;
+  if (edge.empty()) {
+    complain("no edge that answers has the packet's source; name its ingress edge with --at");
     return stop(usage);
   }
-  const auto nodes = nodes_meant(*found.state, options.at);
+  const auto nodes = nodes_meant(*found.state, edge);
   if (!nodes)
     return stop(no_match);
   if (complain_of_unknown_port(*found.state, *nodes, options.port))
@@ -405,14 +436,14 @@ std::optional<json> foretell(const trace_options& options, const std::string& te
   if (refused(answers))
     return stop(failed);
   if (!is_edge(answers[0])) {
-    complain("node " + options.at + " is not an edge");
+    complain("node " + edge + " is not an edge");
     return stop(no_match);
   }
   auto steps = at(answers[0].body, {"steps"});
   for (auto& step : steps)
     shorten_config(step);
   code = done;
-  return json{{"node", options.at}, {"packet", to_string(packet->tuple)}, {"steps", steps}};
+  return json{{"node", edge}, {"packet", to_string(packet->tuple)}, {"steps", steps}};
 }
 
 int trace_simulate(const trace_options& options, const std::string& text) {

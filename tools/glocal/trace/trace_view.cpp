@@ -437,6 +437,21 @@ json traced_packets(const json& steps) {
   return json(packets);
 }
 
+void blame_function(json& packet) {
+  if (at(packet, {"outcome", "result"}) != "in function")
+    return;
+  auto& steps = packet["steps"];
+  const auto sent = std::ranges::find_last_if(steps, [](const json& step) { return what_of(step) == "sent"; }).front();
+  const auto arm = field_text(sent, "port"), instance = arm.substr(0, arm.rfind('.'));
+  const auto reason = "function " + instance + " did not pass it on";
+  packet["outcome"].update({{"result", "dropped"}, {"reason", reason}, {"function", instance}});
+  steps.push_back({{"trace", at(sent, {"trace"})},
+                   {"node", at(sent, {"node"})},
+                   {"t_ns", at(sent, {"t_ns"})},
+                   {"what", "dropped"},
+                   {"fields", {{"reason", reason}}}});
+}
+
 std::string packet_tree(const json& packet) {
   const auto& steps = list(at(packet, {"steps"}));
   const std::vector<json> of(steps.begin(), steps.end());

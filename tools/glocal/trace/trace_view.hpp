@@ -16,6 +16,9 @@ namespace glocal::cli {
 /// seen since), left (for another edge, and was not seen there), unknown.
 [[nodiscard]] nlohmann::json traced_packets(const nlohmann::json& steps);
 
+/// For a packet that has stayed in a function for long enough: it was dropped there, with that as its last step.
+void blame_function(nlohmann::json& packet);
+
 /// One packet as a tree: a line that sums it up, then node by node its steps with the time since the first.
 [[nodiscard]] std::string packet_tree(const nlohmann::json& packet);
 

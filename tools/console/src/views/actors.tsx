@@ -4,7 +4,20 @@ import { actorChanges, Changes } from "../changes";
 import { byName, clockTime, count, duration, grouped, microseconds, perSecond } from "../format";
 import type { NodeAnswer } from "../model";
 import { here, Link, withQuery } from "../route";
-import { Await, Card, Choice, Facts, Find, isFound, Note, Problem, Table, Toolbar, type ViewProps } from "../widgets";
+import {
+  Await,
+  Badge,
+  Card,
+  Choice,
+  Facts,
+  Find,
+  isFound,
+  Note,
+  Problem,
+  Table,
+  Toolbar,
+  type ViewProps,
+} from "../widgets";
 
 /** In the list, a node leaves out what is zero. */
 interface Actor {
@@ -21,6 +34,8 @@ interface Actor {
   restarts?: number;
   last_error?: string;
   age_s: number;
+  stalled?: boolean;
+  state_age_s?: number | null;
   state_brief: string;
   state?: Record<string, unknown>;
 }
@@ -129,7 +144,7 @@ function ActorCards({ cluster, query, node, name }: ViewProps & { node: string; 
             "Last error": actor.last_error,
           }}
         />
-        <Changes cluster={cluster} offered={actorChanges(node, name)} />
+        <Changes cluster={cluster} offered={actorChanges(node, name, cluster)} />
       </Card>
       <Card title="Live messages" aside={toggle}>
         {query.messages ? (
@@ -138,7 +153,17 @@ function ActorCards({ cluster, query, node, name }: ViewProps & { node: string; 
           <Note>Samples of what it handles, without their contents.</Note>
         )}
       </Card>
-      <Card title="State">
+      <Card
+        title="State"
+        aside={
+          actor.stalled && (
+            <Badge
+              tone="bad"
+              word={`${actor.state_brief}; this is ${duration(actor.state_age_s ?? actor.age_s)} old`}
+            />
+          )
+        }
+      >
         {state.length > 0 ? <Facts of={Object.fromEntries(state)} /> : <Note>It tells none.</Note>}
       </Card>
     </>
@@ -181,7 +206,12 @@ function ActorTable({ answers, query }: { answers: Answers; query: ViewProps["qu
           { title: "Actor", cell: nameCell },
           {
             title: "State",
-            cell: (row) => <span class="brief muted">{row.kind === "supervisor" ? row.kind : row.state_brief}</span>,
+            cell: (row) =>
+              row.stalled ? (
+                <Badge tone="bad" word={row.state_brief} />
+              ) : (
+                <span class="brief muted">{row.kind === "supervisor" ? row.kind : row.state_brief}</span>
+              ),
           },
           { title: "Mailbox", sort: "mailbox", isNumber: true, cell: (row) => count(row.mailbox ?? 0) },
           { title: "Rate", sort: "rate", isNumber: true, cell: (row) => perSecond(row.messages_in_per_s) },

@@ -1,6 +1,6 @@
 import { useApi } from "../api";
 import { Changes, healing } from "../changes";
-import { clockTime, some } from "../format";
+import { clockTime, counted, duration, some } from "../format";
 import type { Cluster, ClusterEvent } from "../model";
 import { here, Link, withQuery } from "../route";
 import { Await, Badge, Card, Dot, Find, isFound, Note, Table, Toolbar, type ViewProps } from "../widgets";
@@ -15,6 +15,35 @@ const keyOf = (event: ClusterEvent) => `${event.time_us} ${event.text}`;
 const textOf = ({ text, count, nodes }: ClusterEvent) =>
   count > Math.max(nodes.length, 1) ? `${text} (${count} times)` : text;
 
+const toneOf = ({ problem, away }: ClusterEvent) => (away?.length === 0 ? "warn" : problem ? "bad" : "idle");
+
+function extentOf({ events = [], away = [], time_us, until_us = time_us }: ClusterEvent): string {
+  const end = away.length > 0 ? `still away: ${some(away)}` : `over after ${duration((until_us - time_us) / 1e6)}`;
+  return `${counted(events.length, "event")}; ${end}`;
+}
+
+function Entry({ event }: { event: ClusterEvent }) {
+  if (!event.events) return <span class="prose">{textOf(event)}</span>;
+  return (
+    <details class="prose">
+      <summary>
+        {event.text} <span class="muted">{`(${extentOf(event)})`}</span>
+      </summary>
+      <ol class="list">
+        {event.events.map((each) => (
+          <li key={keyOf(each)}>
+            <time>{clockTime(each.time_us / 1000)}</time>
+            <div>
+              {textOf(each)}
+              <small>{some(each.nodes, 2)}</small>
+            </div>
+          </li>
+        ))}
+      </ol>
+    </details>
+  );
+}
+
 export function LatestEvents({ cluster, most }: { cluster: Cluster; most: number }) {
   return (
     <Card title="Latest events" aside={<Link to="/events">All</Link>}>
@@ -27,11 +56,17 @@ export function LatestEvents({ cluster, most }: { cluster: Cluster; most: number
               .reverse()
               .map((event) => (
                 <li key={keyOf(event)}>
-                  <Dot tone={event.problem ? "bad" : "idle"} />
+                  <Dot tone={toneOf(event)} />
                   <div>
                     <span class="clamped">{textOf(event)}</span>
                     <small>
-                      {[clockTime(event.time_us / 1000), event.kind, some(event.nodes, 2)].filter(Boolean).join(" · ")}
+                      {[
+                        clockTime(event.time_us / 1000),
+                        event.kind,
+                        event.events ? extentOf(event) : some(event.nodes, 2),
+                      ]
+                        .filter(Boolean)
+                        .join(" · ")}
                     </small>
                   </div>
                 </li>
@@ -75,14 +110,19 @@ export function Events({ cluster, query }: ViewProps) {
         <Await on={events}>
           {(all) => (
             <Table
-              rows={all.filter((event) => isFound(query, event.text, ...event.nodes)).reverse()}
+              rows={all
+                .filter((entry) => (entry.events ?? [entry]).some((each) => isFound(query, each.text, ...each.nodes)))
+                .reverse()}
               keyOf={keyOf}
               empty="There is no such event."
               columns={[
                 { title: "Time", cell: (event) => <time>{clockTime(event.time_us / 1000)}</time> },
-                { title: "Kind", cell: (event) => <Badge tone={event.problem ? "bad" : "idle"} word={event.kind} /> },
+                {
+                  title: "Kind",
+                  cell: (event) => <Badge tone={toneOf(event)} word={event.events ? "incident" : event.kind} />,
+                },
                 { title: "Told by", cell: (event) => some(event.nodes, 2) || "–" },
-                { title: "Event", cell: (event) => <span class="prose">{textOf(event)}</span> },
+                { title: "Event", cell: (event) => <Entry event={event} /> },
               ]}
             />
           )}

@@ -1,29 +1,37 @@
 import { useState } from "preact/hooks";
 import { type Loaded, outputOf, useApi, useLoaded } from "../api";
-import { counted, microseconds } from "../format";
+import { count, counted, duration, size } from "../format";
 import type { Cluster, Flow, FoundFlows } from "../model";
-import { go, Link, serviceAddress, withQuery } from "../route";
-import { Await, Card, Chain, type Column, Facts, Note, Problem, Table, Toolbar, type ViewProps } from "../widgets";
-import { Hops, type Step } from "./trace";
-
-interface Packet {
-  trace: string;
-  packet: string;
-  outcome: { result: string; node: string; reason: string };
-  took_us: number;
-  steps: Step[];
-}
+import { Link, serviceAddress, withQuery } from "../route";
+import {
+  Await,
+  Card,
+  Chain,
+  type Column,
+  Facts,
+  Note,
+  Problem,
+  Search,
+  Table,
+  Toolbar,
+  type ViewProps,
+} from "../widgets";
+import { Hops, LivePackets, type Step } from "./trace";
 
 /** One flow with its path, which is read again when something has happened. */
 export function useFlow(tuple: string | undefined, cluster: Cluster): Loaded<FoundFlows> {
   return useApi(tuple ? withQuery("flows", { q: tuple }) : null, { everyMs: 5000, when: cluster.events_added });
 }
 
-/** What its edge would do now with a new flow like it. */
-export function useExplanation(tuple: string | undefined, round = 0): Loaded<{ now: { steps: Step[] } | null }> {
+/** Why it has its chain, and what its edge would do now with a new flow like it. */
+export function useExplanation(
+  tuple: string | undefined,
+  round = 0,
+): Loaded<{ why: string[]; now: { steps: Step[] } | null }> {
   return useLoaded(tuple ? `${round} ${tuple}` : null, () => outputOf({ command: "chain explain", target: tuple }));
 }
 
+const amount = (packets: number, bytes: number) => `${count(packets)} packets, ${size(bytes)}`;
 const chainOf = (flow: Flow, found: FoundFlows) => found.paths.find((path) => path.id === flow.path)?.instances ?? [];
 
 /** Who has granted bypass, and what the packets of each direction still cross. */
@@ -40,35 +48,6 @@ function bypassOf({ bypass }: Flow, chain: string[]) {
   };
 }
 
-function LivePackets({ tuple }: { tuple: string }) {
-  const [round, setRound] = useState(0);
-  const live = tuple.replace(" > ", " <> ");
-  const traced = useLoaded(round ? `${round}` : null, () =>
-    outputOf<{ packets: Packet[] }>({ command: "trace", options: { live } }),
-  );
-  const isBusy = round > 0 && !traced.data && traced.error === undefined;
-  return (
-    <Card
-      title="Its packets"
-      aside={
-        <button type="button" disabled={isBusy} onClick={() => setRound(round + 1)}>
-          {isBusy ? "Tracing…" : "Trace packets"}
-        </button>
-      }
-    >
-      {(round === 0 || isBusy) && <Note>A trace follows the next three packets across all edges.</Note>}
-      {traced.error && <Problem>{traced.error}</Problem>}
-      {traced.data?.packets.length === 0 && <Note>The flow sent no packet within five seconds.</Note>}
-      {traced.data?.packets.map(({ trace, packet, outcome, took_us, steps }, place) => (
-        <details key={trace} open={place === 0}>
-          <summary>{`${packet}: ${outcome.result} at ${outcome.node} after ${microseconds(took_us)}`}</summary>
-          <Hops steps={steps} />
-        </details>
-      ))}
-    </Card>
-  );
-}
-
 function FlowPage({ cluster, tuple, tenant }: { cluster: Cluster; tuple: string; tenant?: string }) {
   const [round, setRound] = useState(0);
   const loaded = useFlow(tuple, cluster);
@@ -81,6 +60,9 @@ function FlowPage({ cluster, tuple, tenant }: { cluster: Cluster; tuple: string;
         of={{
           Service: <Link to={serviceAddress(flow.service)}>{flow.service}</Link>,
           Subscriber: flow.subscriber,
+          Age: flow.usage && duration(flow.usage.age_s),
+          Sent: flow.usage && amount(flow.usage.packets, flow.usage.bytes),
+          Replies: flow.usage && amount(flow.usage.reply_packets, flow.usage.reply_bytes),
           Tenant: flow.tenant || undefined,
           "Decided by": flow.initiator,
           Path: flow.path,
@@ -112,14 +94,17 @@ function FlowPage({ cluster, tuple, tenant }: { cluster: Cluster; tuple: string;
           <Card title="Flow">
             <Await on={loaded}>{facts}</Await>
           </Card>
-          <LivePackets tuple={tuple} />
+          <Card title="Why it has this chain">
+            <Await on={explained}>{({ why }) => why.map((sentence) => <p key={sentence}>{sentence}</p>)}</Await>
+          </Card>
+          <LivePackets filter={tuple.replace(" > ", " <> ")} seconds={5} />
         </div>
       </div>
     </>
   );
 }
 
-function FlowTable({ found }: { found: FoundFlows }) {
+export function FlowTable({ found }: { found: FoundFlows }) {
   const address = ({ tuple, tenant }: Flow) =>
     withQuery("/flows", { flow: tuple, tenant: tenant ? `${tenant}` : undefined });
   const ifAny = (title: string, cell: (flow: Flow) => string | number | undefined): Column<Flow>[] =>
@@ -143,6 +128,12 @@ function FlowTable({ found }: { found: FoundFlows }) {
         { title: "Service", cell: (flow) => flow.service },
         { title: "Decided by", cell: (flow) => flow.initiator },
         { title: "Chain", cell: (flow) => <Chain of={chainOf(flow, found)} /> },
+        ...ifAny("Age", ({ usage }) => usage && duration(usage.age_s)),
+        ...ifAny("Sent", ({ usage }) => usage && amount(usage.packets, usage.bytes)),
+        ...ifAny(
+          "Replies",
+          ({ usage }) => usage && (usage.reply_packets ? amount(usage.reply_packets, usage.reply_bytes) : "none"),
+        ),
         ...ifAny("Translated to", (flow) => flow.translations?.at(-1)?.tuple),
       ]}
     />
@@ -150,31 +141,14 @@ function FlowTable({ found }: { found: FoundFlows }) {
 }
 
 function FlowSearch({ wanted = "" }: { wanted?: string }) {
-  const [text, setText] = useState(wanted);
   const [round, setRound] = useState(0);
   // A search may read the whole table, so it is not repeated by itself.
   const found = useApi<FoundFlows>(withQuery("flows", { q: wanted.trim(), round: `${round}` }));
-  const search = (event: Event) => {
-    event.preventDefault();
-    if (text === wanted) setRound(round + 1);
-    else go(withQuery("/flows", { q: text }));
-  };
   const hint = "Address, prefix, port, service or subscriber";
   return (
     <>
       <Toolbar title="Flows">
-        <form onSubmit={search}>
-          <input
-            type="search"
-            aria-label={hint}
-            placeholder={hint}
-            value={text}
-            onInput={(event) => setText(event.currentTarget.value)}
-          />
-          <button type="submit" class="primary">
-            Search
-          </button>
-        </form>
+        <Search wanted={wanted} hint={hint} again={() => setRound(round + 1)} />
       </Toolbar>
       <Card
         title={found.data ? counted(found.data.flows.length, "flow") : "Flows"}

@@ -21,7 +21,7 @@ export function InstanceCard({ cluster, instance }: { cluster: Cluster; instance
           "Last error": instance.last_error,
         }}
       />
-      <Changes key={instance.name} cluster={cluster} offered={instanceChanges(instance, cluster)} />
+      <Changes cluster={cluster} offered={instanceChanges(instance, cluster)} />
     </Card>
   );
 }

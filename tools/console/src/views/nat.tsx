@@ -60,7 +60,10 @@ function Use({ instances }: { instances: NatInstance[] }) {
         keyOf={(row) => row.address}
         empty="No subscriber is near its limit."
         columns={[
-          { title: "Near the limit", cell: (row) => <Link to={withQuery("/flows", { q: row.address })}>{row.address}</Link> },
+          {
+            title: "Near the limit",
+            cell: (row) => <Link to={withQuery("/help", { q: row.address })}>{row.address}</Link>,
+          },
           ...portColumns,
         ]}
       />

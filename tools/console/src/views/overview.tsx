@@ -1,6 +1,6 @@
 import { Chart } from "../chart";
 import { bitRate, count, counted, grouped, perSecond, sum } from "../format";
-import { clusterHealth, concernsOf, instancesOf } from "../health";
+import { concernsOf, instancesOf, levels } from "../health";
 import type { Cluster } from "../model";
 import { Link } from "../route";
 import { Card, Dot, Note, Table, type ViewProps } from "../widgets";
@@ -44,9 +44,9 @@ function Drops({ cluster }: { cluster: Cluster }) {
 export function Overview({ cluster }: ViewProps) {
   const { nodes, tolerance, history } = cluster;
   const concerns = concernsOf(cluster);
-  const { tone, word } = clusterHealth(cluster, concerns);
+  const { tone, word } = levels[cluster.health.state];
   const instances = instancesOf(cluster);
-  const healthy = instances.filter((each) => each.healthy).length;
+  const healthy = instances.filter((each) => each.health.tone === "good").length;
   const flows = cluster.traffic.length > 0 ? sum(cluster.traffic.map((each) => each.flows)) : undefined;
   return (
     <>
@@ -55,6 +55,7 @@ export function Overview({ cluster }: ViewProps) {
           <h1>
             <Dot tone={tone} /> {word}
           </h1>
+          <p>{cluster.health.summary}</p>
           <p>{tolerance.summary}</p>
         </div>
         <Figure

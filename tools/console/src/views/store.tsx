@@ -1,5 +1,5 @@
 import { count, counted, size } from "../format";
-import type { Health } from "../health";
+import type { Tone } from "../health";
 import type { Slot, Store, StoreNode } from "../model";
 import { Link, nodeAddress } from "../route";
 import { Badge, Card, type Column, Note, Table, Toolbar, type ViewProps } from "../widgets";
@@ -9,6 +9,7 @@ const roles = {
   backup: "backup",
   behind: "catching up",
   missing: "missing",
+  unavailable: "unavailable",
   none: "not placed here",
 };
 
@@ -16,6 +17,7 @@ function roleOf(slot: Slot, node: StoreNode): keyof typeof roles {
   const isInSync = slot.in_sync.includes(node.node);
   if (!isInSync && !slot.placed.includes(node.node)) return "none";
   if (!node.reachable || slot.failures[node.node]) return "missing";
+  if (!slot.primary) return "unavailable";
   return slot.primary === node.node ? "primary" : isInSync ? "backup" : "behind";
 }
 
@@ -45,11 +47,18 @@ function SlotMap({ store }: { store: Store }) {
   );
 }
 
-function stateOf(node: StoreNode): Health {
-  if (!node.reachable) return { tone: "bad", word: "no answer" };
-  if (node.drained) return { tone: "idle", word: node.copies > 0 ? "draining" : "drained" };
-  return { tone: "good", word: "serving" };
-}
+const tones: Record<Store["state"] | StoreNode["state"], Tone> = {
+  healthy: "good",
+  serving: "good",
+  moving: "idle",
+  drained: "idle",
+  degraded: "warn",
+  slow: "warn",
+  unavailable: "bad",
+  failed: "bad",
+  "no answer": "bad",
+  unknown: "unknown",
+};
 
 function figure(title: string, of: (node: StoreNode) => string): Column<StoreNode> {
   return { title, isNumber: true, cell: (node) => (node.reachable ? of(node) : "–") };
@@ -59,7 +68,6 @@ export function StoreView({ cluster: { store } }: ViewProps) {
   const isMoving = (slot: Slot) => store.moving.includes(`${slot.slot}`);
   const isShort = (slot: Slot) => !slot.primary || slot.placed.some((node) => !slot.in_sync.includes(node));
   const lagOf = (node: StoreNode) => Math.max(0, ...store.slots.map((slot) => slot.missing[node.node] ?? 0));
-  const tones = { healthy: "good", degraded: "warn", unavailable: "bad" } as const;
   return (
     <>
       <Toolbar title="Store">
@@ -74,7 +82,7 @@ export function StoreView({ cluster: { store } }: ViewProps) {
           empty="The cluster has no store node."
           columns={[
             { title: "Node", cell: (node) => <Link to={nodeAddress(node.node)}>{node.node}</Link> },
-            { title: "State", cell: (node) => <Badge {...stateOf(node)} /> },
+            { title: "State", cell: (node) => <Badge tone={tones[node.state]} word={node.state} /> },
             figure("Primary of", (node) => count(node.primaries)),
             figure("Copies", (node) => count(node.copies)),
             figure("Keys", (node) => count(node.keys)),

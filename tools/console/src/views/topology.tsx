@@ -96,11 +96,7 @@ function NodeBox({ cluster, query, node, hosted = [], column, lit }: BoxProps) {
               <Dot tone={health.tone} />
               <span>{name}</span>
               <small>
-                {health.tone === "good"
-                  ? packetRate(rate_pps)
-                  : health.tone === "idle" && rate_pps === undefined
-                    ? "–"
-                    : health.word}
+                {health.tone === "good" ? packetRate(rate_pps) : health.tone === "unknown" ? "–" : health.word}
               </small>
             </Link>
           ))}
@@ -137,7 +133,7 @@ function NodeCards({ cluster, node, links }: { cluster: Cluster; node: ClusterNo
         ) : (
           <Problem>{node.error}</Problem>
         )}
-        <Changes key={node.name} cluster={cluster} offered={nodeChanges(node, cluster)} />
+        <Changes cluster={cluster} offered={nodeChanges(node, cluster)} />
       </Card>
       {status?.edge && (
         <Card title="Links">

@@ -1,7 +1,9 @@
 // A packet's way as `glocal trace` tells it, drawn node by node.
 
+import { useState } from "preact/hooks";
+import { outputOf, useLoaded } from "../api";
 import { count, microseconds, perSecond } from "../format";
-import { Badge, Meter, Table } from "../widgets";
+import { Badge, Card, Meter, Note, Problem, Table } from "../widgets";
 
 interface Candidate {
   instance: string;
@@ -86,5 +88,48 @@ export function Hops({ steps }: { steps: Step[] }) {
         </li>
       ))}
     </ol>
+  );
+}
+
+interface Packet {
+  trace: string;
+  packet: string;
+  outcome: { result: string; node: string; reason: string };
+  took_us: number;
+  steps: Step[];
+}
+
+function endOf({ outcome: { result, node, reason }, took_us }: Packet): string {
+  return result === "dropped" ? `dropped at ${node}: ${reason}` : `${result} at ${node} after ${microseconds(took_us)}`;
+}
+
+/** @param filter as of `glocal trace --live`. */
+export function LivePackets({ filter, seconds }: { filter: string; seconds: number }) {
+  const [round, setRound] = useState(0);
+  const traced = useLoaded(round ? `${round}` : null, () =>
+    outputOf<{ packets: Packet[] }>({ command: "trace", options: { live: filter, count: "3", for: `${seconds}s` } }),
+  );
+  const isBusy = round > 0 && !traced.data && traced.error === undefined;
+  return (
+    <Card
+      title="Its packets"
+      aside={
+        <button type="button" disabled={isBusy} onClick={() => setRound(round + 1)}>
+          {isBusy ? "Tracing…" : "Trace packets"}
+        </button>
+      }
+    >
+      {(round === 0 || isBusy) && (
+        <Note>{`A trace follows the next three packets within ${seconds} s across all edges.`}</Note>
+      )}
+      {traced.error && <Problem>{traced.error}</Problem>}
+      {traced.data?.packets.length === 0 && <Note>{`No such packet came within ${seconds} s.`}</Note>}
+      {traced.data?.packets.map((each, place) => (
+        <details key={each.trace} open={place === 0}>
+          <summary>{`${each.packet}: ${endOf(each)}`}</summary>
+          <Hops steps={each.steps} />
+        </details>
+      ))}
+    </Card>
   );
 }

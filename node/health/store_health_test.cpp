@@ -1,9 +1,9 @@
-#include "tools/glocal/store/store_health.hpp"
+#include "node/health/store_health.hpp"
 
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 
-using namespace glocal::cli;
+using namespace glocal::node;
 using nlohmann::json;
 
 namespace {

@@ -2,9 +2,9 @@
 // How many more store nodes may fail before new flows are refused, from what the nodes say now. Reports are not
 // trusted.
 
-#include "tools/glocal/store/store_health.hpp"
+#include "node/health/store_health.hpp"
 
-namespace glocal::cli {
+namespace glocal::node {
 
 struct fault_tolerance {
   /// False only where the store is known to refuse reads or writes.
@@ -22,4 +22,4 @@ struct fault_tolerance {
 /// Whether a node misses the heartbeats of this entry of its `peers`.
 [[nodiscard]] bool is_suspected(const nlohmann::json& peer);
 
-} // namespace glocal::cli
+} // namespace glocal::node

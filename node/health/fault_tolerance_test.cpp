@@ -1,9 +1,9 @@
-#include "tools/glocal/store/fault_tolerance.hpp"
+#include "node/health/fault_tolerance.hpp"
 
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 
-using namespace glocal::cli;
+using namespace glocal::node;
 using Catch::Contains;
 using Catch::StartsWith;
 

@@ -1,8 +1,8 @@
-#include "tools/glocal/cells.hpp"
+#include "node/health/json_fields.hpp"
 
 #include <cstdio>
 
-namespace glocal::cli {
+namespace glocal::node {
 
 using nlohmann::json;
 
@@ -50,4 +50,4 @@ std::string dump(const json& value, bool one_line) {
   return value.dump(one_line ? -1 : 2, ' ', false, json::error_handler_t::replace) + "\n";
 }
 
-} // namespace glocal::cli
+} // namespace glocal::node

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-namespace glocal::cli {
+namespace glocal::node {
 
 struct slot_health {
   std::uint64_t slot = 0;
@@ -28,6 +28,8 @@ struct slot_health {
 
   /// The most a member is behind.
   [[nodiscard]] std::uint64_t lag() const;
+  [[nodiscard]] bool has_its_copies() const { return !primary.empty() && in_sync.size() >= copies; }
+  /// They are where they should be, too.
   [[nodiscard]] bool is_whole() const;
 };
 
@@ -44,6 +46,10 @@ struct node_health {
   bool drained = false;
   /// Of a store on etcd.
   bool reaches_etcd = false;
+
+  [[nodiscard]] bool has_failed() const { return !disk.empty() && disk != "ok" && disk != "slow"; }
+  /// "no answer", "failed", "slow", "moving" (its slots leave it), "drained" or "serving".
+  [[nodiscard]] std::string state() const;
 };
 
 struct store_health {
@@ -54,6 +60,8 @@ struct store_health {
   std::vector<slot_health> slots;
   std::vector<node_health> nodes;
   std::uint64_t copies = 0, unserved = 0, short_of_copies = 0;
+  /// Slots that have their copies, and get one more where they move to.
+  std::uint64_t arriving = 0;
   /// Slots of which two copies would fail together, though there are domains enough.
   std::uint64_t sharing_domain = 0;
   /// Slots on their way now, as text, and how many have to move yet, these among them.
@@ -68,8 +76,11 @@ struct store_health {
   bool register_moves = false;
 
   [[nodiscard]] bool is_available() const;
-  [[nodiscard]] bool is_whole() const;
+  [[nodiscard]] bool lacks_redundancy() const;
+  [[nodiscard]] bool is_whole() const { return !lacks_redundancy() && arriving == 0; }
   [[nodiscard]] bool is_moving() const { return to_move > 0 || evening || register_moves; }
+  /// "unknown", "unavailable", "degraded", "moving" or "healthy".
+  [[nodiscard]] std::string state() const;
   /// Why no slot moves, where fewer nodes are not drained than it takes; else empty.
   [[nodiscard]] std::string lack_of_nodes() const;
   /// One line for people.
@@ -81,4 +92,4 @@ struct store_health {
 
 [[nodiscard]] nlohmann::json to_json(const store_health& health);
 
-} // namespace glocal::cli
+} // namespace glocal::node

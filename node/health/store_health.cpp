@@ -1,12 +1,12 @@
-#include "tools/glocal/store/store_health.hpp"
+#include "node/health/store_health.hpp"
 
+#include "node/health/json_fields.hpp"
 #include "store/api/types.hpp"
-#include "tools/glocal/cells.hpp"
 
 #include <algorithm>
 #include <set>
 
-namespace glocal::cli {
+namespace glocal::node {
 
 using nlohmann::json;
 
@@ -96,7 +96,7 @@ std::uint64_t slot_health::lag() const {
 }
 
 bool slot_health::is_whole() const {
-  return !primary.empty() && in_sync.size() >= copies &&
+  return has_its_copies() &&
          std::ranges::all_of(placed, [&](const auto& node) { return std::ranges::count(in_sync, node) > 0; });
 }
 
@@ -106,11 +106,29 @@ bool store_health::is_available() const {
   return !slots.empty() && unserved == 0;
 }
 
-bool store_health::is_whole() const {
+bool store_health::lacks_redundancy() const {
   if (!etcd.empty())
-    return !is_etcd_full && std::ranges::all_of(nodes, &node_health::reaches_etcd);
-  return is_available() && short_of_copies == 0 && register_fault.empty() &&
-         std::ranges::all_of(nodes, &node_health::reachable);
+    return is_etcd_full || !std::ranges::all_of(nodes, &node_health::reaches_etcd);
+  return !is_available() || short_of_copies > 0 || !register_fault.empty() ||
+         !std::ranges::all_of(nodes, &node_health::reachable) || std::ranges::any_of(nodes, &node_health::has_failed);
+}
+
+std::string store_health::state() const {
+  if (std::ranges::none_of(nodes, &node_health::reachable) || (etcd.empty() && slots.empty()))
+    return "unknown";
+  if (lacks_redundancy())
+    return is_available() ? "degraded" : "unavailable";
+  return arriving > 0 || to_move > 0 ? "moving" : "healthy";
+}
+
+std::string node_health::state() const {
+  if (!reachable)
+    return "no answer";
+  if (has_failed())
+    return "failed";
+  if (drained)
+    return copies > 0 ? "moving" : "drained";
+  return disk == "slow" ? disk : "serving";
 }
 
 std::string store_health::lack_of_nodes() const {
@@ -136,7 +154,7 @@ std::string store_health::headline() const {
     for (const auto& node : nodes)
       if (node.reachable && !node.reaches_etcd)
         cut_off.push_back(node.name);
-    auto text = (is_whole() ? "healthy: " : is_available() ? "degraded: " : "unavailable: ") + etcd;
+    auto text = state() + ": " + etcd;
     if (is_etcd_full)
       text += " is full (NOSPACE) and refuses writes";
     if (!cut_off.empty())
@@ -153,7 +171,7 @@ std::string store_health::headline() const {
     out = "degraded: " + std::to_string(short_of_copies) + " of " + all + " slots have fewer than " +
           std::to_string(copies) + (copies == 1 ? " copy" : " copies");
   else
-    out = (is_whole() ? "healthy: " : "degraded: ") + all + " slots, each with " + std::to_string(copies) +
+    out = state() + ": " + all + " slots, each with " + std::to_string(copies) +
           (copies == 1 ? " copy, on " : " copies, on ") + std::to_string(nodes.size()) +
           (nodes.size() == 1 ? " node" : " nodes");
   if (copies == 1 && unserved == 0)
@@ -230,7 +248,8 @@ store_health join_reports(const std::map<std::string, json>& reports) {
   for (auto& slot : out.slots) {
     slot.copies = out.copies;
     out.unserved += slot.primary.empty();
-    out.short_of_copies += !slot.primary.empty() && !slot.is_whole();
+    out.short_of_copies += !slot.primary.empty() && !slot.has_its_copies();
+    out.arriving += slot.has_its_copies() && !slot.is_whole();
     for (auto& node : out.nodes) {
       node.copies += static_cast<std::uint64_t>(std::ranges::count(slot.in_sync, node.name));
       if (node.name == slot.primary) {
@@ -270,9 +289,9 @@ json to_json(const store_health& health) {
                      {"engine_unflushed_bytes", node.unflushed_bytes},
                      {"watchers", node.watchers},
                      {"drained", node.drained},
+                     {"state", node.state()},
                      {"disk", node.disk}});
-  const auto* state = health.is_whole() ? "healthy" : health.is_available() ? "degraded" : "unavailable";
-  json out{{"state", state},
+  json out{{"state", health.state()},
            {"summary", health.headline()},
            {"copies", health.copies},
            {"unserved", health.unserved},
@@ -292,4 +311,4 @@ json to_json(const store_health& health) {
   return out;
 }
 
-} // namespace glocal::cli
+} // namespace glocal::node

@@ -1,12 +1,12 @@
-#include "tools/glocal/store/fault_tolerance.hpp"
+#include "node/health/fault_tolerance.hpp"
 
-#include "tools/glocal/cells.hpp"
+#include "node/health/json_fields.hpp"
 
 #include <algorithm>
 #include <limits>
 #include <set>
 
-namespace glocal::cli {
+namespace glocal::node {
 namespace {
 
 using node_statuses = std::map<std::string, nlohmann::json>;
@@ -114,4 +114,4 @@ bool is_suspected(const nlohmann::json& peer) {
   return level.is_number() && level.get<double>() >= probably_gone;
 }
 
-} // namespace glocal::cli
+} // namespace glocal::node

@@ -1,0 +1,82 @@
+#include "node/api/health_exchange.hpp"
+
+#include "base/os/thread.hpp"
+#include "node/health/json_fields.hpp"
+#include "node/roles/health_messages.hpp"
+#include "node/telemetry/exposition.hpp"
+
+namespace glocal::node {
+namespace {
+
+using nlohmann::json;
+
+/// A node waits up to half a second for its own busy actors.
+constexpr std::chrono::milliseconds report_timeout{1500};
+
+std::string health_metrics(const cluster_health& health, const std::string& node) {
+  exposition out{{{"node", node}}};
+  out.family("glocal_cluster_health", "gauge", "1 for the state that the cluster is in, as this MANO node sees it.");
+  for (const auto state : health_level_names)
+    out.add({{"state", state}}, std::uint64_t{state == to_string(health.level) ? 1U : 0U});
+  return out.take();
+}
+
+} // namespace
+
+health_exchange::health_exchange(caf::actor_system& system, runtime::transport transport, const cluster_config& config,
+                                 api_handlers& handlers)
+    : system_{system}, transport_{std::move(transport)}, config_{config} {
+  const auto of_store = handlers.get_written.find("store/status");
+  own_report_ = [status = handlers.get.at("status"),
+                 store = of_store != handlers.get_written.end() ? of_store->second : nullptr] {
+    return node_report{status(), store ? json::parse(store({}), nullptr, false) : json{}};
+  };
+  if (config.find_node(transport_.node)->has(role::mano)) {
+    handlers.get["health"] = [this] { return to_json(judge()); };
+    auto& metrics = handlers.text.at("/metrics");
+    metrics = [this, own = metrics] { return own() + health_metrics(judge(), transport_.node); };
+  }
+  transport_.directory->add(std::string{health_reporter_name}, caf::actor_cast<caf::actor>(mailbox_));
+  thread_ = std::jthread{[this] { answer(); }};
+}
+
+health_exchange::~health_exchange() {
+  const auto own = caf::actor_cast<caf::actor>(mailbox_);
+  transport_.directory->remove(std::string{health_reporter_name}, own);
+  caf::anon_send(own, caf::leave_atom::value);
+}
+
+void health_exchange::answer() {
+  name_thread("health");
+  bool goes_on = true;
+  mailbox_->receive_while(goes_on)(
+      [this](runtime::wire_request_atom, const std::string&, const runtime::wire_message&) {
+        const auto own = own_report_();
+        return runtime::make_message(health_kind::report, dump({{"status", own.status}, {"store", own.store}}, true));
+      },
+      [](runtime::wire_cast_atom, const std::string&, const runtime::wire_message&) {},
+      [&](caf::leave_atom) { goes_on = false; });
+}
+
+cluster_health health_exchange::judge() const {
+  const caf::scoped_actor self{system_};
+  const auto ask = [&](const std::string& node) {
+    return runtime::request(self.ptr(), transport_, {node, std::string{health_reporter_name}},
+                            runtime::make_message(health_kind::question, std::string{}), report_timeout);
+  };
+  std::map<std::string, decltype(ask({}))> asked;
+  for (const auto& node : config_.nodes)
+    if (node.name != transport_.node)
+      asked.emplace(node.name, ask(node.name));
+  node_reports reports{{transport_.node, own_report_()}};
+  for (auto& [name, pending] : asked)
+    pending.receive(
+        [&](const runtime::wire_message& reply) {
+          const auto said = json::parse(reply.text(), nullptr, false);
+          reports[name] = {at(said, {"status"}), at(said, {"store"})};
+        },
+        [&](const caf::error& error) { reports[name].error = runtime::describe(error); });
+  return judge_health(config_, reports);
+}
+
+} // namespace glocal::node

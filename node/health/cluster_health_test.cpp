@@ -1,0 +1,127 @@
+#include "node/health/cluster_health.hpp"
+
+#include <catch2/catch.hpp>
+
+#include <format>
+#include <random>
+
+namespace glocal::node {
+namespace {
+
+using nlohmann::json;
+
+/// Two edges of one access network, two borders and a store node, all well.
+struct judged_provider {
+  judged_provider() {
+    std::string text = "cluster: judged\nmanagement: 10.255.0.0/24\nunderlay: {routers: [core]}\nnodes:\n"
+                       "  - {name: s1, roles: [store, mano], control: '10.255.0.9:7400'}\n";
+    auto peers = json::array();
+    for (int number = 0; const std::string edge : edges) {
+      ++number;
+      text += std::format(
+          "  - {{name: {0}, roles: [edge], control: '10.255.0.{1}:7400', underlay: {{router: core, rloc: "
+          "172.16.{1}.2/30, gateway: 172.16.{1}.1}}, attachments: [{{name: {2}}}]}}\n",
+          edge, number,
+          edge.starts_with("sub")
+              ? std::format("access, interface: eth1, gateway: [10.1.0.{}/24]", number)
+              : std::format("internet, interface: eth1, gateway: [203.0.113.{}/24], prefixes: [0.0.0.0/0]", number));
+      reports[edge].status = {{"ready", true}, {"edge", {{"ready", true}}}, {"peers", {peer("s1", true)}}};
+      peers.push_back(peer(edge, true));
+    }
+    auto loaded = load_cluster(text, "judged.yaml");
+    if (!loaded)
+      FAIL(to_string(loaded.error().front()));
+    config = std::move(loaded).value();
+    edge("sub2")["unusable"] = {"access: VRRP backup"};
+    reports["s1"].status = {{"ready", true},
+                            {"peers", peers},
+                            {"mano", {{"state", "active"}}},
+                            {"store", {{"slots", 1}, {"register", {{"what", "embedded at s1"}}}}}};
+    reports["s1"].store = json::parse(R"({"slot_count": 1, "copies": 1, "disk": "ok",
+        "slots": [{"slot": 0, "serving": true, "epoch": 1, "placed": ["s1"], "members": ["s1"]}]})");
+  }
+
+  static json peer(const std::string& node, bool is_up) {
+    return {{"node", node}, {"state", is_up ? "up" : "down"}, {"reason", is_up ? "" : "closed"}};
+  }
+  json& edge(const std::string& name) { return reports.at(name).status["edge"]; }
+  void kill(const std::string& name) {
+    reports.at(name) = {};
+    for (auto& each : reports.at("s1").status["peers"])
+      if (each["node"] == name)
+        each = peer(name, false);
+  }
+  [[nodiscard]] std::string verdict() const {
+    const auto health = judge_health(config, reports);
+    return std::string{to_string(health.level)} + (health.concerns.empty() ? "" : ": " + health.concerns[0].title);
+  }
+
+  const std::array<const char*, 4> edges{"sub1", "sub2", "border1", "border2"};
+  cluster_config config;
+  node_reports reports;
+};
+
+} // namespace
+
+TEST_CASE_METHOD(judged_provider, "a VRRP backup is no concern, and serves nobody until it has taken over") {
+  CHECK(verdict() == "healthy");
+  kill("sub1");
+  CHECK(verdict() == "failing: No edge serves attachment access");
+  edge("sub2").erase("unusable");
+  CHECK(verdict() == "degraded: Node sub1 is down");
+}
+
+TEST_CASE_METHOD(judged_provider, "one border without BGP is a lost redundancy, and the last one an outage") {
+  edge("border1")["unusable"] = {"internet: BGP down"};
+  CHECK(verdict() == "degraded: Attachment internet of border1 is not usable");
+  edge("border2")["unusable"] = {"internet: BGP down (IPv6)"};
+  CHECK(verdict() == "failing: No border reaches the Internet by IPv6");
+  edge("border2") = {{"ready", true}, {"draining", true}};
+  CHECK(verdict() == "failing: No border reaches the Internet");
+}
+
+TEST_CASE_METHOD(judged_provider,
+                 "what does not answer or is stalled is unknown, unless subscribers are known to suffer") {
+  SECTION("others hear it") {
+    reports.at("sub1") = {};
+    CHECK(verdict() == "unknown: Node sub1 does not answer");
+  }
+  SECTION("an actor") {
+    reports.at("sub1").status["stalled"] = {{{"name", "edge/sub1/switch"}, {"for_s", 3}}};
+    CHECK(verdict() == "unknown: Actor edge/sub1/switch at sub1 is stalled");
+    edge("sub1")["services_refusing"] = {"web"};
+    CHECK(verdict() == "failing: Service web lacks a healthy instance");
+  }
+  SECTION("all") {
+    for (auto& [name, report] : reports)
+      report = {};
+    CHECK(verdict() == "unknown: No node answers");
+  }
+}
+
+TEST_CASE_METHOD(judged_provider, "an edge that carries no traffic refuses nobody") {
+  edge("sub2")["services_refusing"] = {"web"};
+  CHECK(verdict() == "healthy");
+  reports.at("s1").status["mano"]["outdated"] = {"fw-1"};
+  CHECK(verdict() == "degraded: Instance fw-1 is outdated");
+}
+
+TEST_CASE_METHOD(judged_provider, "whatever a node sends, a cluster with a silent node is not healthy") {
+  const auto seed = GENERATE(range(0U, 200U));
+  CAPTURE(seed);
+  std::mt19937 dice{seed};
+  reports.at(edges.at(dice() % edges.size())) = {};
+  const std::array<json, 6> junk{nullptr, true, -1, "x", json::array({1, nullptr}), json::object()};
+  for (auto& [name, report] : reports)
+    for (auto* part : {&report.status, &report.store})
+      if (!part->is_null()) {
+        const auto flat = part->flatten();
+        json::json_pointer place{std::next(flat.begin(), static_cast<long>(dice() % flat.size())).key()};
+        if (dice() % 2 == 0 && !place.parent_pointer().empty())
+          place.pop_back();
+        (*part)[place] = junk.at(dice() % junk.size());
+      }
+  CHECK(verdict() != "healthy");
+}
+
+} // namespace glocal::node
