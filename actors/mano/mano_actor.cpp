@@ -231,8 +231,7 @@ runtime::state_entries mano_actor::state_summary() const {
     if (const auto of = classes_.all().find(known.row.vnf_class);
         of != classes_.all().end() && known.row.recipe != 0 && known.row.recipe != of->second.recipe)
       outdated.push_back(name);
-  if (!outdated.empty())
-    out.add("outdated", std::move(outdated));
+  out.add("outdated", std::move(outdated));
   for (const auto& [name, known] : instances_.all())
     if (known.is_busy)
       out.add("order for " + name, "not answered yet");

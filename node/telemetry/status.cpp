@@ -157,13 +157,15 @@ json edge_status(const status_sources& sources, const std::vector<actor_record>&
   out["cached"] = cached;
   out["refused"] = refused;
   out["instances"] = json::array();
-  for (const auto* monitor : of_kind(records, "vnf monitor"))
+  for (const auto* monitor : of_kind(records, "vnf monitor")) {
+    const auto* problem = monitor->state.find("problem");
     out["instances"].push_back({{"name", monitor->state.text("instance")},
                                 {"class", monitor->state.text("class")},
                                 {"healthy", monitor->state.flag("healthy")},
-                                {"problem", monitor->state.text("problem")},
+                                {"problem", problem != nullptr ? to_string(*problem) : ""},
                                 {"flows", monitor->state.number("flows")},
                                 {"packets", monitor->state.number("packets")}});
+  }
   out["ready"] = ready;
   return out;
 }
