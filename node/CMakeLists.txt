@@ -5,7 +5,7 @@ glocal_test(process_test SOURCES process_test.cpp LINKS glocal_process)
 add_subdirectory(config)
 
 # Whether subscribers are served, from what the nodes say.
-glocal_folder(glocal_health health LINKS glocal_config nlohmann_json::nlohmann_json)
+glocal_folder(glocal_health health LINKS glocal_config glocal_schema nlohmann_json::nlohmann_json)
 glocal_test(health_test FOLDERS health LINKS glocal_health)
 
 # What nodes prove themselves with: certificates, tokens.

@@ -1,7 +1,7 @@
 #include "node/api/health_exchange.hpp"
 
 #include "base/os/thread.hpp"
-#include "node/health/json_fields.hpp"
+#include "node/health/report_codec.hpp"
 #include "node/roles/health_messages.hpp"
 #include "node/telemetry/exposition.hpp"
 
@@ -51,8 +51,7 @@ void health_exchange::answer() {
   bool goes_on = true;
   mailbox_->receive_while(goes_on)(
       [this](runtime::wire_request_atom, const std::string&, const runtime::wire_message&) {
-        const auto own = own_report_();
-        return runtime::make_message(health_kind::report, dump({{"status", own.status}, {"store", own.store}}, true));
+        return runtime::make_message(health_kind::report, encode_report(own_report_()));
       },
       [](runtime::wire_cast_atom, const std::string&, const runtime::wire_message&) {},
       [&](caf::leave_atom) { goes_on = false; });
@@ -62,7 +61,7 @@ cluster_health health_exchange::judge() const {
   const caf::scoped_actor self{system_};
   const auto ask = [&](const std::string& node) {
     return runtime::request(self.ptr(), transport_, {node, std::string{health_reporter_name}},
-                            runtime::make_message(health_kind::question, std::string{}), report_timeout);
+                            runtime::make_message(health_kind::question), report_timeout);
   };
   std::map<std::string, decltype(ask({}))> asked;
   for (const auto& node : config_.nodes)
@@ -70,12 +69,8 @@ cluster_health health_exchange::judge() const {
       asked.emplace(node.name, ask(node.name));
   node_reports reports{{transport_.node, own_report_()}};
   for (auto& [name, pending] : asked)
-    pending.receive(
-        [&](const runtime::wire_message& reply) {
-          const auto said = json::parse(reply.text(), nullptr, false);
-          reports[name] = {at(said, {"status"}), at(said, {"store"})};
-        },
-        [&](const caf::error& error) { reports[name].error = runtime::describe(error); });
+    pending.receive([&](const runtime::wire_message& reply) { reports[name] = decode_report(reply.text()); },
+                    [&](const caf::error& error) { reports[name].error = runtime::describe(error); });
   return judge_health(config_, reports);
 }
 

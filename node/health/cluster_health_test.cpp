@@ -1,5 +1,7 @@
 #include "node/health/cluster_health.hpp"
 
+#include "node/health/report_codec.hpp"
+
 #include <catch2/catch.hpp>
 
 #include <format>
@@ -97,6 +99,15 @@ TEST_CASE_METHOD(judged_provider,
       report = {};
     CHECK(verdict() == "unknown: No node answers");
   }
+}
+
+TEST_CASE_METHOD(judged_provider, "reports cross the network whole, and a cut one is no answer") {
+  const auto bytes = encode_report(reports.at("s1"));
+  for (auto& [name, report] : reports)
+    report = decode_report(encode_report(report));
+  CHECK(verdict() == "healthy");
+  for (std::size_t size = 0; size < bytes.size(); ++size)
+    CHECK(decode_report(std::string_view{bytes}.substr(0, size)).status.is_null());
 }
 
 TEST_CASE_METHOD(judged_provider, "an edge that carries no traffic refuses nobody") {

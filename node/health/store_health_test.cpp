@@ -71,7 +71,7 @@ TEST_CASE("what is wrong is said in the first line") {
            out["disk"] = "failed: EIO";
            return out;
          }()}},
-       "healthy: 2 slots, each with 2 copies, on 2 nodes; b: disk failed: EIO"},
+       "degraded: 2 slots, each with 2 copies, on 2 nodes; b: disk failed: EIO"},
       {"the register",
        {{"a", both}, {"b", waiting}},
        "degraded: 2 slots, each with 2 copies, on 2 nodes; it waits for c"},
@@ -87,7 +87,7 @@ TEST_CASE("drained nodes and moves are said") {
   auto told = report({row(0, 3, true, {"a", "b"}), row(1, 2, true, {"a", "b"})});
   told["placement"] = json::parse(R"({"to_move":3,"evening":true,"fault":"","drained":["b"],"moving":["0","1"]})");
   const auto health = join_reports({{"a", told}, {"b", report({})}});
-  CHECK(health.headline() == "healthy: 2 slots, each with 2 copies, on 2 nodes; 3 slots have to move");
+  CHECK(health.headline() == "moving: 2 slots, each with 2 copies, on 2 nodes; 3 slots have to move");
   CHECK(health.is_moving());
   CHECK_FALSE(health.nodes[0].drained);
   CHECK(health.nodes[1].drained);
