@@ -6,13 +6,19 @@ and policy routing through the first instance of each function. Every packet tak
 """
 
 import itertools
+from typing import Any
 
 from benchmarks.bench_chain.rows import Row
 from benchmarks.bench_chain.wiring import HOSTS, UNDERLAY, End, add_routers, cable_lab
-from testbed import ClusterFile
+from testbed import ClusterFile, nft
 from testbed.machines import Machines
 
 MTU = 1500
+# In place of a class with `nat`, whose rules need an edge: one address, and no blocks.
+PLAIN_NAT: dict[str, Any] = {"rewrites": True, "setup": [nft("""table ip cgnat {
+  chain forward { type filter hook forward priority filter; ct state invalid drop; iifname "out.*" ct state new drop; }
+  chain postrouting { type nat hook postrouting priority srcnat; oifname "out.*" snat to 198.51.100.1 fully-random; }
+}""")]}
 
 
 class KernelChain:
@@ -63,6 +69,8 @@ class KernelChain:
 
     def _add_function(self, n: int, name: str) -> None:
         edge, vnf_class = self._edges[n], self._file.vnf_class(name)
+        if "nat" in vnf_class:
+            vnf_class = PLAIN_NAT
         function = next(each["name"] for each in self._file["instances"] if each["class"] == name)
         # The rules of a class that rewrites name the devices of a path. Here these are the arms themselves.
         inner, outer = ("in.1", "out.1") if vnf_class.get("rewrites") else ("in", "out")

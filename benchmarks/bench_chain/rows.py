@@ -83,6 +83,7 @@ def cluster_file(row: Row, directory: Path) -> ClusterFile:
         file.remove("vnf_classes", "tcp-optimiser")
         file.remove("instances", "opt-1", "opt-2")
         file.include(ClusterFile.example("cgnat"))
+        file.vnf_class("cgnat")["nat"].update(subscribers=["10.1.0.0/24"], ports=64_512)  # one subscriber has all connections
         for name in ("cgnat-1", "cgnat-2"):
             file.add_instance(name, "cgnat", "dc2")
         service["chain"] = ["firewall", "cgnat"]

@@ -43,7 +43,7 @@ def time_failures(lab: Lab, report: Report, page: Page) -> None:
     with lab.fault("vnf", "opt-2", "--swallow"):
         shown = shown_at(lambda: page.shows(".instance.bad", "opt-2"))
         noticed = page.driver.execute_script("""
-            const asked = await fetch('/api/events', {headers: {Authorization: 'Bearer ' + localStorage.token}});
+            const asked = await fetch('/api/events?kind=health', {headers: {Authorization: 'Bearer ' + localStorage.token}});
             return (await asked.json()).findLast(event => event.text.startsWith('instance opt-2 is down')).time_us / 1e6""")
         report.figure("from an edge's noticing a failed function to the screen", f"{shown - noticed:.2f} s")
     with lab.fault("kill", "inet-edge"):

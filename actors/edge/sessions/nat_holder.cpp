@@ -12,6 +12,8 @@ using model::nat_member;
 
 /// Connections move only to a member that has lasted so long.
 constexpr std::chrono::seconds steady_time{10};
+/// Groups that come closer together are one event.
+constexpr std::chrono::milliseconds between_gifts{500};
 constexpr std::chrono::seconds least_shyness{15}, most_shyness{900};
 
 } // namespace
@@ -171,9 +173,13 @@ void nat_holder::follow_owners() {
     else if (groups_.try_emplace(number, context_, nat_, table_, paths_, instance_, number).second)
       ++gained;
   if (gained > 0)
-    log_event(event_kind::steering, spdlog::level::info,
-              fmt::format("instance {} owns {} of the {} groups of public addresses of class {}", instance_,
-                          groups_.size(), nat_.pool.groups, nat_.name));
+    tell_at_ = context_.now() + between_gifts;
+  if (!tell_at_ || context_.now() < *tell_at_)
+    return;
+  tell_at_.reset();
+  log_event(event_kind::steering, spdlog::level::info,
+            fmt::format("instance {} owns {} of the {} groups of public addresses of class {}", instance_,
+                        groups_.size(), nat_.pool.groups, nat_.name));
 }
 
 void nat_holder::give_groups(const nat_outlook& seen, const std::set<std::string>& unreachable) {

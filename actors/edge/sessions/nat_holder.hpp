@@ -78,6 +78,8 @@ private:
   time_point shy_until_{};
   std::chrono::seconds shyness_{0};
 
+  /// When to say on the timeline how many groups it has.
+  std::optional<session_context::time_point> tell_at_;
   callback_guard guard_;
   subscription_id owners_watch_;
   store::watch_id forwards_watch_;

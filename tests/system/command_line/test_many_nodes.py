@@ -115,7 +115,7 @@ class ManyNodes(unittest.TestCase):
                                  (["actors", "trace", "edge/*", "--count", "1"], "actors/trace/stop")):
             with self.subTest(words):
                 in_vain.clear()
-                self.glocal(answer, *words)
+                self.glocal(answer, *words, expect=5 if words == ["status"] else 0)  # these nodes tell nothing of a store
                 self.assertEqual(in_vain, [])
                 self.assertEqual([self.nodes.asked[node, last_page] for node in ADDRESSES], [1] * len(ADDRESSES))
 

@@ -69,7 +69,8 @@ class RealMachines(unittest.TestCase):
         eventually(lambda: holds(self.glocal("store", "status", expect=None)), what, 60)
 
     def test_status_has_all_that_can_be_asked_and_says_why_not_the_rest(self):
-        done = self.glocal("status", "-o", "json", expect=5)
+        done = self.glocal("status", "-o", "json")
+        self.assertEqual(json.loads(done.stdout)["health"]["nodes"]["e1"], {"state": "degraded", "word": "down"})
         self.assertEqual({node["node"] for node in json.loads(done.stdout)["nodes"] if node.get("pid")}, set(STORES))
         self.assertIn("e1 is unreachable: it is on another machine", done.stderr)
         self.assertIn("another machine", self.glocal("get", "user", "k", "--node", "e1", expect=5).stderr)
@@ -84,7 +85,7 @@ class RealMachines(unittest.TestCase):
 
         self.assertIn("another machine", get("cluster")["nodes"][0]["error"])
         for starts in (1, 2):
-            eventually(lambda: sum(event["count"] for event in get("events") if event["text"] == "node s3 is up") >= starts,
+            eventually(lambda: sum(event["count"] for event in get("events?kind=health") if event["text"] == "node s3 is up") >= starts,
                        f"the timeline has start {starts} of s3", 60)
             self.stop("s3")
             self.start("s3")

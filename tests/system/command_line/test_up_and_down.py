@@ -91,7 +91,7 @@ class ClusterTest(unittest.TestCase):
 
     def test_up_makes_the_topology_and_down_removes_all_of_it(self):
         self.up()
-        self.assertEqual({node["node"] for node in json.loads(self.glocal("status", "-o", "json").stdout)["nodes"] if node["ready"]},
+        self.assertEqual({node["node"] for node in json.loads(self.glocal("status", "-o", "json", expect=5).stdout)["nodes"] if node["ready"]},
                          {"sub-edge", "dc1", "dc2", "inet-edge", "store1", "store2", "store3"})
         addresses = {}
         for place in ("subscriber", "web", "core", "sub-edge", "store1"):
@@ -278,14 +278,14 @@ except TimeoutError: print("nothing")
         mano = {"state": "active", "services": 1, "instances": 4, "problems": {"fw-2": "starting: nft: no such table\n^^^"}}
         (self.stub_dir / "store1.json").write_text(json.dumps({"/api/v1/status": {"store": store, "mano": mano}}))
         self.up()
-        shown = self.glocal("status").stdout
+        shown = self.glocal("status", expect=5).stdout
         for part in ("1 min 15 s", "1/2", "99.0 %", "250.0/900.2", "2 (no_route 2)", "fw-1      firewall  dc1", "11 (get 5, put 6)", "embedded at store1 (no answer)", "store1  active",
                      "fw-2      starting: nft: no such table\\n^^^"):
             self.assertIn(part, shown)
         victim = next(pid for pid, line in self.processes() if "--node dc2" in line)
         os.kill(victim, signal.SIGKILL)
         eventually(lambda: not any(pid == victim for pid, _ in self.processes()), "dc2 has ended")
-        done = self.glocal("status", expect=7)
+        done = self.glocal("status", expect=5)
         self.assertIn("dc2 is unreachable", done.stderr)
         self.assertRegex(done.stdout, r"dc2 +- +unreachable")
         self.glocal("down")
@@ -332,10 +332,10 @@ except TimeoutError: print("nothing")
         self.up()
         self.up(file=second)
         self.assertIn("figure3, second", self.glocal("status", expect=2).stderr)
-        self.assertEqual(json.loads(self.glocal("status", "--cluster", "second", "-o", "json").stdout)["cluster"], "second")
+        self.assertEqual(json.loads(self.glocal("status", "--cluster", "second", "-o", "json", expect=5).stdout)["cluster"], "second")
         self.glocal("down", expect=2)
         self.glocal("down", "second")
-        self.glocal("status")
+        self.glocal("status", expect=5)
         self.glocal("down")
         self.assert_nothing_left()
 

@@ -10,12 +10,13 @@ import pytest
 
 from testbed import ClusterFile, eventually
 from testbed.browser import browser
-from testbed.provider.day import reference_file
+from testbed.provider.day import RESIDENTS, reference_file
 from testbed.provider.network import GOOD, MALICIOUS, SUBSCRIBER, await_whole, birdc
 
 pytestmark = pytest.mark.long
 EXIT_CODES = {"Healthy": 0, "Degraded": 0, "Failing": 1, "Unknown": 5}
 FORBIDDEN = "192.0.2.18"
+PING = f"ping -c1 -W1 -I $own $(case $own in *:*) echo {GOOD.v6};; *) echo {GOOD.v4};; esac)"
 
 
 @pytest.fixture(scope="module")
@@ -179,7 +180,7 @@ def test_a_trace_from_two_addresses_shows_the_firewall_that_drops_a_ping(lab, ta
     for name, text in ("from", source), ("protocol", "icmp"), ("to", MALICIOUS.like(source) + "\n"):
         tab.type(f"[name={name}]", text)
     tab.see("[aria-label='What the edges would do']", "unless a function drops it")
-    with lab["subscriber"].start("ping", "-q", "-i", 0.5, MALICIOUS.like(source)):
+    with lab["subscriber"].start("ping", "-q", "-i", 0.5, "-I", source, MALICIOUS.like(source)):
         tab.click("button", "Trace packets")
         tab.see("summary", ": function fw-", 40)
     assert tab.shows("details[open] .step.dropped") and not tab.shows("summary", "delivered")
@@ -236,9 +237,9 @@ def test_each_width_has_the_navigation_and_no_labels_overlap(lab, tab, width):
                                          selector)
 
     tab.resize(width, 844)
-    with lab["subscriber"].start("sh", "-c", f"while :; do ping -qc2 -i0.1 {GOOD.v4}; ping -qc2 -i0.1 {GOOD.v6}; done > /dev/null"):
+    with lab["subscriber"].start("sh", "-c", f"while :; do for own in {' '.join(RESIDENTS)}; do {PING}; done; done > /dev/null"):
         tab.click("nav a", "Topology")
-        eventually(lambda: len(boxes(".wires g")) >= 3, "links have labels")
+        eventually(lambda: len(boxes(".wires g")) >= 4, "links have labels")
         for one, other in itertools.combinations(boxes(".wires g, .columns .box"), 2):
             assert min(one["right"], other["right"]) <= max(one["left"], other["left"]) or \
                 min(one["bottom"], other["bottom"]) <= max(one["top"], other["top"]), (one, other)

@@ -19,7 +19,7 @@ with browser() as page:
     page.open("/events")
     page.see("td", "node access is up")
     page.open("/help?q=10.1.0.7")
-    page.click("tbody a")
+    page.click("tbody a", ":45000")
     page.see("[aria-label='Why it has this chain']", "ago it chose")
     page.click("button", "Trace packets")
     page.see("summary", "delivered")
@@ -76,6 +76,7 @@ def test_from_the_file_to_the_status_a_backup_and_the_console():
         glocal("store", "backup", lab.directory / "backup")
         eventually(lambda: 'state="healthy"} 1' in glocal("metrics").stdout, "a MANO has judged the cluster")
         address = lab["dc"].start(*program, "ui", "--allow-changes", "--cluster", path, stderr=None).line()
-        lab["subscriber"].start("curl", "-s", "--noproxy", "*", "--rate", "5/s", "-o", "/dev/null", f"http://{GOOD}/?[1-9999]")
-        eventually(lambda: glocal("flow", "show", "10.1.0.7", check=False).returncode == 0, "it has a flow")
+        lab["subscriber"].start("curl", "-s", "--noproxy", "*", "--rate", "5/s", "--local-port", 45000, "-o", "/dev/null",
+                                f"http://{GOOD}/?[1-9999]")
+        eventually(lambda: glocal("flow", "show", "10.1.0.7:45000", check=False).returncode == 0, "it has a flow")
         lab["dc"].run("env", f"PYTHONPATH={TOP}", sys.executable, "-B", "-c", OPERATOR, address, timeout=300)

@@ -31,8 +31,13 @@ export function columnsOf(cluster: Cluster, instances: Instance[]): { title: str
     for (const [place, name] of classesOf(service).entries()) if (!places.has(name)) places.set(name, place);
   const hosted = grouped(instances, (each) => each.node);
   const border = mostFunctionColumns + 1;
-  const columnOf = ({ name, attachments }: ClusterNode) => {
-    if (attachments.length > 0) return attachments.every((each) => each.border) ? border : 0;
+  const isAccess = ({ attachments }: ClusterNode) => attachments.some((each) => !each.border);
+  // A datacentre may have an attachment for its servers.
+  const hasPlainAccess = cluster.nodes.some((node) => isAccess(node) && !hosted.has(node.name));
+  const columnOf = (node: ClusterNode) => {
+    const { name, attachments } = node;
+    if (attachments.length > 0 && !isAccess(node)) return border;
+    if (isAccess(node) && !(hasPlainAccess && hosted.has(name))) return 0;
     const first = (hosted.get(name) ?? []).map((each) => places.get(each.class) ?? 0);
     return 1 + Math.min(mostFunctionColumns - 1, ...first);
   };
