@@ -38,6 +38,7 @@ public:
       for (const auto& attachment : edge.attachments)
         judge_attachment(edge, attachment);
     judge_functions();
+    judge_nats();
     std::ranges::stable_sort(out_.concerns, std::greater{}, &health_concern::level);
     out_.level = out_.concerns.empty() ? healthy : out_.concerns.front().level;
     return std::move(out_);
@@ -258,6 +259,26 @@ private:
         add({failing, "service", cell(service), std::format("Service {} lacks a healthy instance", cell(service)),
              std::format("Its new flows are refused at {}.", name)});
     }
+  }
+
+  /// An edge that is not known to be down may have the missing groups.
+  void judge_nats() {
+    std::map<std::string, std::int64_t> groups, served;
+    for (const auto& [name, report] : reports_) {
+      if (report.status.is_null() && out_.nodes.at(name).level == unknown)
+        return;
+      if (const auto& all = at(report.status, {"edge", "nat_groups"}); all.is_object())
+        for (const auto& [vnf_class, count] : all.items())
+          if (const auto& here = at(report.status, {"edge", "nat_groups_served", vnf_class.c_str()});
+              count.is_number_integer() && here.is_number_integer()) {
+            groups[vnf_class] = count.get<std::uint16_t>();
+            served[vnf_class] += here.get<std::uint16_t>();
+          }
+    }
+    for (const auto& [vnf_class, count] : groups)
+      if (served[vnf_class] < count)
+        add({failing, "cluster", "", std::format("NAT {} gives some subscribers no ports", vnf_class),
+             std::format("{} of its {} groups of addresses have no owner.", count - served[vnf_class], count)});
   }
 
   const cluster_config& config_;

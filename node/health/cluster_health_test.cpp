@@ -110,6 +110,16 @@ TEST_CASE_METHOD(judged_provider, "reports cross the network whole, and a cut on
     CHECK(decode_report(std::string_view{bytes}.substr(0, size)).status.is_null());
 }
 
+TEST_CASE_METHOD(judged_provider, "a NAT serves all when its instances together have all groups") {
+  for (const auto* name : {"border1", "border2"})
+    edge(name).update({{"nat_groups", {{"cgnat", 8}}}, {"nat_groups_served", {{"cgnat", 4}}}});
+  CHECK(verdict() == "healthy");
+  kill("border2");
+  CHECK(verdict() == "failing: NAT cgnat gives some subscribers no ports");
+  edge("border1")["nat_groups_served"]["cgnat"] = 8;
+  CHECK(verdict() == "degraded: Node border2 is down");
+}
+
 TEST_CASE_METHOD(judged_provider, "an edge that carries no traffic refuses nobody") {
   edge("sub2")["services_refusing"] = {"web"};
   CHECK(verdict() == "healthy");

@@ -137,6 +137,9 @@ json edge_status(const status_sources& sources, const std::vector<actor_record>&
     for (const auto* key : {"unusable", "silent_edges"})
       out[key] = keeper->state.get<runtime::state_list>(key);
   }
+  for (const auto* keeper : of_kind(records, "session keeper"))
+    for (const auto* key : {"nat_groups", "nat_groups_served"})
+      out[key] = keeper->state.get<runtime::state_counts>(key);
   out["services_refusing"] = json::array();
   json unserved = json::array();
   std::uint64_t decided = 0, adopted = 0, cached = 0, refused = 0;

@@ -132,7 +132,7 @@ class Day:
 
     def _check_both_nats(self) -> None:
         def idle() -> list[str]:
-            return [nat for nat in ("cgnat-1", "cgnat-2") if "dst=198.51.100." not in self.lab[nat].sh("cat /proc/net/nf_conntrack")]
+            return [nat for nat in ("cgnat-1", "cgnat-2") if "dst=198.51.100." not in self.lab[nat].sh("conntrack -L")]
 
         with contextlib.suppress(Failure):
             eventually(lambda: not idle(), "both translate", TIMEOUT_S)

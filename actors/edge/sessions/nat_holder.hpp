@@ -28,6 +28,11 @@ public:
   /// The lease has taken all rows with it.
   void put_all_again();
 
+  [[nodiscard]] const nat_class& vnf_class() const noexcept { return nat_; }
+  /// Those whose ports the function gives out now.
+  [[nodiscard]] std::size_t groups_served() const {
+    return context_.now() < allocating_.second ? allocating_.first.size() : 0;
+  }
   /// The function has its rules.
   [[nodiscard]] bool has_pool() const noexcept { return has_pool_; }
 

@@ -246,18 +246,25 @@ void session_keeper::keep_lease(bool is_lost) {
 
 runtime::state_entries session_keeper::state_summary() const {
   std::size_t sessions = 0, waiting = 0, reserved = 0, grants = 0;
+  runtime::state_counts groups, served;
   for (const auto& its : instances_ | std::views::values) {
     for (const auto count : its.holder->writer().paths() | std::views::values)
       sessions += count;
     waiting += its.holder->writer().waiting();
     reserved += its.holder->reservations();
     grants += its.holder->granter().grants();
+    if (its.nat) {
+      groups[its.nat->vnf_class().name] = its.nat->vnf_class().pool.groups;
+      served[its.nat->vnf_class().name] += its.nat->groups_served();
+    }
   }
   return {{"instances", instances_.size()},
           {"sessions", sessions},
           {"waiting", waiting},
           {"reserved", reserved},
           {"bypass_grants", grants},
+          {"nat_groups", groups},
+          {"nat_groups_served", served},
           {"restored", counts_.restored},
           {"lost", counts_.lost},
           {"store_failures", counts_.store_failures}};

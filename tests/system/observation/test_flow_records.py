@@ -126,7 +126,7 @@ def test_metrics_count_the_records_of_an_absent_collector_as_lost_and_have_what_
     home = metrics("home")
     assert len(set(re.findall(r"^(glocal_(?:edge|store_client|actor)_\w+_duration_seconds)_count.* [1-9]\d*$", home, re.M))) == 4
     subprocess.run(["promtool", "check", "metrics"], input=home, text=True, check=True)
-    exported = set(re.findall(r"^glocal_\w+", home + metrics("dc1") + metrics("store1"), re.M))
+    exported = set(re.findall(r"^glocal_\w+", home + metrics("dc1") + metrics("dc2") + metrics("store1"), re.M))
     assert set(re.findall(r"glocal_\w+", ALERTS.read_text())) - exported <= {
         "glocal_edge_port_link_up", "glocal_node_certificate_expiry_timestamp_seconds", "glocal_actor_restarts_total",
         "glocal_edge_switch_connected"}
