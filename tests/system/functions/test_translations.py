@@ -15,6 +15,14 @@ NAT = {"name": "nat", "rewrites": True, "setup": [f"""nft 'table inet nat {{ cha
     type nat hook postrouting priority srcnat; oifname "out.*" snat ip to {PUBLIC}; oifname "out.*" snat ip6 to {PUBLIC_V6}; }}; }}'"""]}
 ENDS = [(SUBSCRIBER, PUBLIC, GOOD), (SUBSCRIBER_V6, PUBLIC_V6, GOOD_V6)]
 CLOSED_PORT = 9
+SENDER = f"""
+import socket, sys, time
+while True:
+    for private, server in zip(sys.argv[1::2], sys.argv[2::2]):
+        with socket.socket(socket.AF_INET6 if ":" in server else socket.AF_INET, socket.SOCK_DGRAM) as one:
+            one.bind((private, 4001)); one.sendto(b"x", (server, {CLOSED_PORT}))
+    time.sleep(0.5)
+"""
 FLOOD = 30_000  # the edge's socket holds 13,000 events at most
 
 
@@ -63,11 +71,9 @@ def test_a_reloaded_edge_knows_the_entries_from_before_and_follows_new_ones(lab)
         lab["nat-1"].sh(f"conntrack -I -p udp -s {private} -d {server} --sport 4001 --dport {CLOSED_PORT} -t 120 --src-nat {public}")
     lab.reload("dc1")
     lab.await_edges("web")
-    client = Puppet(lab["subscriber"])
-    for private, _, server in ENDS:
-        client(f"udp = socket.socket(socket.AF_INET{'6' if ':' in server else ''}, socket.SOCK_DGRAM); udp.bind(({private!r}, 4001))")
-        client(f"udp.sendto(b'x', ({server!r}, {CLOSED_PORT}))")
-    await_known(lab, "udp", 4001)
+    # Again and again: after a slow reload the other edges avoid this one for a moment.
+    with lab["subscriber"].start_python(SENDER, *(address for private, _, server in ENDS for address in (private, server))):
+        await_known(lab, "udp", 4001)
     assert_refused_connections_are_known(lab, 4002)
 
 

@@ -61,6 +61,8 @@ def test_a_provider_on_the_last_release_is_upgraded_under_traffic(report, tmp_pa
         file.remove("services", "suspension")  # and has no actions
         cgnat = file.vnf_class("cgnat")  # nor `nat`
         pool = cgnat.pop("nat")["pool"]
+        for each in file["vnf_classes"]:
+            each.pop("bypass", None)
         addresses = ", ".join(f"10.1.0.{first}/28 : {public_address(f'10.1.0.{first}')}" for first in range(0, 256, 16))
         cgnat.update(rewrites=True, tenants=[0], setup=[nft(f"""table ip cgnat {{ chain postrouting {{
             type nat hook postrouting priority srcnat; oifname "out.*" snat to ip saddr map {{ {addresses} }} fully-random; }}; }}""")])

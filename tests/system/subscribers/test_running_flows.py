@@ -137,7 +137,8 @@ def test_flow_end_ends_only_what_it_names(lab, connections):
 
 def test_a_disconnected_subscriber_is_forgotten_by_its_functions(lab, connections):
     def sessions():
-        return len(lab.glocal("scan", "sessions", "--keys").stdout.splitlines())
+        keys = lab.glocal("scan", "sessions", "--keys").stdout.splitlines()
+        return sum(key.startswith(("fw-", "cgnat-")) for key in keys)  # the table has the NAT's mappings too
 
     lab.glocal("set", "add", "homes", *DEBTOR, "--label", "dan")
     stream = lab["subscriber"].start_program("holder", DEBTOR.v4, GOOD.v4)
