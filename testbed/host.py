@@ -117,7 +117,7 @@ class Host:
 
     def dropped_by_nft(self) -> int:
         """Packets counted by its nftables rules that drop."""
-        rules = [entry["rule"]["expr"] for entry in json.loads(self.run("nft", "-j", "list", "ruleset").stdout)["nftables"]
+        rules = [entry["rule"]["expr"] for entry in json.loads(self.run("nft", "-jt", "list", "ruleset").stdout)["nftables"]
                  if "rule" in entry]
         return sum(part["counter"]["packets"] for rule in rules if any("drop" in part for part in rule)
                    for part in rule if isinstance(part.get("counter"), dict))

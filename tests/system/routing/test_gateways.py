@@ -45,6 +45,7 @@ def lab(request):
     """Without services, so that the Internet reaches all addresses."""
     file = ClusterFile.shipped("isp")
     file.update(services=[], instances=[])
+    file["vnf_classes"] = [{"name": "cgnat"}]  # without a pool to announce
     for border in ("border1", "border2"):
         file.attachment(border)["bgp"]["announce"] = ["10.0.0.0/14", "2001:db8:100::/40"]
     with Lab(as_nobody=request.param == "nobody") as lab:
