@@ -56,7 +56,7 @@ def one_turn(network: Network, seconds: int) -> Figures:
 def run_rounds(wanted: argparse.Namespace) -> list[dict[str, Figures]]:
     with Lab() as lab:
         lab.up(cluster_with_modes(wanted.offload))
-        networks = [Network(mode, lab, GOOD, [("dc1", [instance_of(mode)])], first) for mode, first in FIRST_PORTS.items()]
+        networks = [Network(mode, lab, GOOD, [("dc1", [instance_of(mode)])], last_port=first) for mode, first in FIRST_PORTS.items()]
         return [{network.name: one_turn(network, wanted.seconds) for network in networks} for _ in range(wanted.rounds)]
 
 

@@ -16,7 +16,7 @@ from testbed.report import Report
 
 # More addresses of the host `subscriber`: enough for both NATs to have some.
 KID = Addresses("10.1.0.8", "2001:db8:100::8")
-RESIDENTS = [*SUBSCRIBER, *KID, "10.1.0.41", "10.1.0.72", "10.1.0.90"]
+RESIDENTS = [*SUBSCRIBER, *KID, "10.1.0.42", "10.1.0.73", "10.1.0.90"]
 PUBLIC = sorted({public_address(address) for address in RESIDENTS if ":" not in address})
 # Subscribers whose only traffic is that of an event.
 DEBTOR = Addresses("10.1.0.12", "2001:db8:100::12")
