@@ -19,6 +19,12 @@ std::string with_commas(const auto& words) {
   return out;
 }
 
+/// Not one that was never needed.
+bool is_lost(const json& peer) {
+  const auto* reason = at(peer, {"reason"}).get_ptr<const std::string*>();
+  return is_suspected(peer) || (reason != nullptr && !reason->empty());
+}
+
 /// Whether an attachment carries its traffic of one IP version.
 struct attachment_duty {
   enum class kind : std::uint8_t { serves, stands_by, is_unknown, is_out } is = kind::serves;
@@ -68,7 +74,7 @@ private:
       for (const auto& peer : list(at(report.status, {"peers"})))
         if (at(peer, {"state"}) == "up" && !is_suspected(peer))
           heard_.insert(cell(at(peer, {"node"})));
-        else if (knows_all || is_suspected(peer) || at(peer, {"reason"}) != "")
+        else if (knows_all || is_lost(peer))
           missed_.insert(cell(at(peer, {"node"})));
       for (const auto& edge : list(at(report.status, {"edge", "silent_edges"})))
         missed_.insert(cell(edge));
@@ -119,7 +125,7 @@ private:
       if (at(status_of(cell(at(peer, {"node"}))), {"store", "slots"}).is_number()) {
         if (at(peer, {"state"}) == "up" && !is_suspected(peer))
           return false;
-        has_lost_one |= is_suspected(peer) || at(peer, {"reason"}) != "";
+        has_lost_one |= is_lost(peer);
       }
     return has_lost_one;
   }

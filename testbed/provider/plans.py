@@ -19,9 +19,10 @@ def await_plan(lab: Lab, subscriber: str, down_kbps: int | None, edges: Sequence
     eventually(lambda: plans() == [down_kbps] * len(edges), f"the edges have the plan of {subscriber}")
 
 
-def exceed_slow_plan(downloads: Sequence[Connection], seconds: float = 1.5) -> bool:
+def exceed_slow_plan(downloads: Sequence[Connection], seconds: float = 1.5, edges: int = 1) -> bool:
+    """Each of the `edges` that deliver meanwhile has a burst of its own."""
     began = time.monotonic()
     before = sum(each.received() for each in downloads)
     time.sleep(seconds)
     received = sum(each.received() for each in downloads) - before
-    return received > BURST_BYTES + SLOW_KBPS * 125 * (time.monotonic() - began)
+    return received > edges * BURST_BYTES + SLOW_KBPS * 125 * (time.monotonic() - began)

@@ -214,7 +214,7 @@ TEST_CASE("bypass: packets skip the functions that grant it, and the others see 
     REQUIRE(lab.net.passes(it, true));
     CHECK(lab.net.crossed.size() == instances.size());
   }
-  CHECK(lab.wrongs == names{});
+  CHECK_THAT(lab.wrongs, Catch::Equals(names{}));
 }
 
 TEST_CASE("bypass: a mark grants it for one connection, until it is cleared or the tuple is used again") {
@@ -233,7 +233,7 @@ TEST_CASE("bypass: a mark grants it for one connection, until it is cleared or t
   const auto again = lab.net.open(one.tuple).value();
   lab.chat(again);
   CHECK(lab.way_of(again) == names{"picky-1"});
-  CHECK(lab.wrongs == names{});
+  CHECK_THAT(lab.wrongs, Catch::Equals(names{}));
 }
 
 TEST_CASE("bypass: a service can forbid it") {
@@ -251,8 +251,8 @@ TEST_CASE("bypass: a busy connection outlasts all time-outs, and then the loss o
     REQUIRE(lab.send(it, false));
     crossings += lab.net.crossed.size();
   }
-  CHECK(crossings >= 2 * 13);
-  CHECK(crossings <= 2 * 16);
+  CHECK(crossings >= 2UZ * 13);
+  CHECK(crossings <= 2UZ * 16);
   lab.net.start_instance("quick-2", "quick", "dc3");
   lab.net.start_instance("quicknat-2", "quicknat", "dc3");
   lab.net.lose("dc1");
@@ -260,7 +260,7 @@ TEST_CASE("bypass: a busy connection outlasts all time-outs, and then the loss o
   lab.net.cluster.pass(model::bypass_lease);
   lab.chat(it, 60);
   CHECK(lab.way_of(it).empty());
-  CHECK(lab.wrongs == names{});
+  CHECK_THAT(lab.wrongs, Catch::Equals(names{}));
 }
 
 TEST_CASE("bypass: whatever happens, no packet skips a function that does not grant it") {
@@ -300,7 +300,7 @@ TEST_CASE("bypass: whatever happens, no packet skips a function that does not gr
     for (const auto& each : all)
       lab.chat(each, 3);
   }
-  CHECK(lab.wrongs == names{});
+  CHECK_THAT(lab.wrongs, Catch::Equals(names{}));
   cluster.pass(20s);
   const auto last = lab.open_and_chat();
   lab.mark(last, true);

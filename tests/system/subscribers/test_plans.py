@@ -95,7 +95,7 @@ def test_a_sets_plan_reaches_running_downloads_and_outlasts_a_reload(lab, downlo
     assert "down=800k up=1G" in lab.glocal("subscriber", "show", "sue").stdout
     assert 'reason="plan_policed"' in lab.glocal("metrics", "--node", "sub1").stdout
     lab.reload("sub1")
-    assert not exceed_slow_plan(downloads)
+    assert not exceed_slow_plan(downloads, edges=2)  # without an offload, sub2 is the gateway for a moment
     lab.glocal("set", "plan", "homes", "--down", "unlimited", "--up", "unlimited")
     eventually(lambda: exceed_slow_plan(downloads), "they are fast again")
     assert "with its unit" in lab.glocal("set", "plan", "homes", "--down", "50", "--up", "1M", check=False).stderr

@@ -1,6 +1,7 @@
 // glocal edge: takes edges out of service, and back.
 
 #include "tools/glocal/answers.hpp"
+#include "tools/glocal/cluster/clusters.hpp"
 #include "tools/glocal/options.hpp"
 #include "tools/glocal/progress.hpp"
 #include "tools/glocal/table.hpp"
