@@ -167,7 +167,10 @@ class Lab:
             raise Failure(f"{failure}\n{json.dumps(waiting, indent=1)}") from None
 
     def await_store(self, timeout_s: float = 90) -> None:
-        eventually(lambda: self.glocal.succeeds("store", "status"), "all slots have their copies", timeout_s)
+        try:
+            eventually(lambda: self.glocal.succeeds("store", "status"), "all slots have their copies", timeout_s)
+        except Failure as failure:
+            raise Failure(f"{failure}\n{self.glocal('store', 'status', check=False).stdout[:3000]}") from None
 
     def apply(self, check: bool = True, **descriptors: list[Entry]) -> Done:
         """Changes the catalogue: apply(services=[...], vnf_classes=[...])."""

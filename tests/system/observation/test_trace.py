@@ -92,7 +92,8 @@ def test_a_simulation_changes_nothing_and_comes_true(lab):
     assert curl(lab, "--local-port", 45003) == 0
     again = simulate(lab, flow)
     assert hops(walk) == hops(again) == stored_paths(lab)[flow]["instances"]
-    assert again["steps"][-1]["fields"] == {"result": "delivered"} and again["steps"][-1]["node"] == "inet-edge"
+    assert again["steps"][-1]["fields"] == {"result": "delivered", "reason": "unless a function drops it"}
+    assert again["steps"][-1]["node"] == "inet-edge"
 
 
 def test_simulated_traffic_of_no_service_goes_to_the_edge_of_its_destination(lab):
