@@ -35,7 +35,7 @@ void lifecycle_runner::advance(known_instance& instance) {
         instance.row.node, instance.row, {}, [this, name = instance.row.name](const model::lifecycle_reply& reply) {
           if (reply.done)
             instances_.confirm(name);
-          // Only its edge knows that, and may be of a later release than when it made the instance.
+          // Only its edge knows that, and may just have made it anew.
           if (const auto* known = instances_.find(name);
               known != nullptr && reply.done && reply.done->carries_sessions != known->row.carries_sessions) {
             auto row = known->row;

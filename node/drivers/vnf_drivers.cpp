@@ -44,6 +44,14 @@ std::vector<std::string> kernel_underlay_of(const cluster_config& config, const 
   return out;
 }
 
+bool is_to_carry_sessions(const instance_spec& spec, const vnf_backend& backend) {
+  const auto& of = spec.vnf_class;
+  return model::traits_of_driver(of.driver).has_conntrack && of.stateful &&
+         (of.nat || of.bypass != model::bypass_mode::never ||
+          of.sessions.value_or(of.driver == "netns" && of.mode != model::vnf_mode::mirror && of.transfer.take.empty() &&
+                               backend.is_kernel_alone(spec.name)));
+}
+
 /// Through a function without addresses the edge's next hop is its own port on the other side, which answers ARP.
 vnf_arm as_the_edge_sees(const instance_spec& spec, const started_instance& arms, bool out) {
   const auto& made = out ? arms.out : arms.in;
@@ -188,7 +196,7 @@ std::optional<actors::surviving_vnf> vnf_drivers::survivor_in(const std::filesys
       (spec.mode == model::vnf_mode::mirror && !has_mirror_wire(name)))
     return std::nullopt;
   slots_[name] = {index, backend->second.get()};
-  note_started(spec, backend->second->arms_of(spec));
+  note_started(spec, backend->second->arms_of(spec), instance.carries_sessions);
   auto arms = ports_of(backend->second->arms_of(spec), spec, vnf_class);
   if (const auto plugged = on_switch_.plug(name, arms, spec.ports.has_value()); !plugged) // they may be there already
     spdlog::warn("instance {}: {}", name, plugged.error());
@@ -223,19 +231,15 @@ void vnf_drivers::release_slot(const std::string& instance) {
   slots_.erase(instance);
 }
 
-void vnf_drivers::note_started(const instance_spec& spec, const started_instance& started) {
+void vnf_drivers::note_started(const instance_spec& spec, const started_instance& started, bool carries_sessions) {
   const bool has_namespace = !started.network_namespace.empty();
   auto conntrack = has_namespace && spec.vnf_class.rewrites && spec.translations.empty()
                        ? std::make_shared<conntrack_translations>(started.network_namespace, lost_conntrack_events_)
                        : nullptr;
   std::shared_ptr<conntrack_sessions> sessions;
-  if (const auto& of = spec.vnf_class;
-      has_namespace && model::traits_of_driver(of.driver).has_conntrack && of.stateful &&
-      (of.nat || of.bypass != model::bypass_mode::never ||
-       of.sessions.value_or(of.driver == "netns" && of.mode != model::vnf_mode::mirror && of.transfer.take.empty() &&
-                            backend_of(spec.name)->is_kernel_alone(spec.name)))) {
-    if (auto opened =
-            conntrack_sessions::open(started.network_namespace, prefixes_, lost_conntrack_events_, of.nat.has_value()))
+  if (has_namespace && carries_sessions) {
+    if (auto opened = conntrack_sessions::open(started.network_namespace, prefixes_, lost_conntrack_events_,
+                                               spec.vnf_class.nat.has_value()))
       sessions = std::move(*opened);
     else
       spdlog::warn("the connections of instance {} will not outlive it: {}", spec.name, opened.error());
@@ -335,7 +339,7 @@ expected<actors::started_vnf, std::string> vnf_drivers::start(const model::vnf_i
   if (wired)
     wired = on_switch_.plug(instance.name, arms, spec.ports.has_value());
   if (wired)
-    note_started(spec, *started);
+    note_started(spec, *started, is_to_carry_sessions(spec, *backend->second));
   if (wired && vnf_class.nat && !sessions_of(instance.name))
     wired = unexpected{std::string{"the edge cannot follow the NAT's conntrack; its log says why"}};
   if (!wired) {
@@ -346,10 +350,12 @@ expected<actors::started_vnf, std::string> vnf_drivers::start(const model::vnf_i
     return unexpected{wired.error()};
   }
   std::filesystem::create_directories(hosted_, seen_below);
+  auto made = instance;
+  made.carries_sessions = sessions_of(instance.name) != nullptr; // whatever runs in its namespace later
   std::ofstream file{record, std::ios::binary};
   file << arm_settings() << '\n'
        << spec.index << '\n'
-       << model::encode(model::instantiate_request{instance, vnf_class, {}});
+       << model::encode(model::instantiate_request{made, vnf_class, {}});
   if (!file.flush())
     spdlog::warn("cannot write {}: instance {} will be created again, without its state, when glocald restarts",
                  record.string(), instance.name);

@@ -108,7 +108,7 @@ private:
   void release_slot(const std::string& instance);
   /// Completes the slot of an instance that has started, and follows its conntrack if translations or sessions come
   /// from there.
-  void note_started(const instance_spec& spec, const started_instance& started);
+  void note_started(const instance_spec& spec, const started_instance& started, bool carries_sessions);
   /// Null unless it is followed.
   [[nodiscard]] std::shared_ptr<conntrack_translations> conntrack_of(const std::string& instance) const;
   /// Before its namespace is removed, which the kernel frees only then.

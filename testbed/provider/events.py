@@ -182,6 +182,8 @@ def laptop_stays(day: Day) -> Iterator[None]:
     day.await_open("laptop", addresses, ADULT)
     day.traffic.pop("laptop").end()
     client.leave()
+    if "nat" not in day.lab.file.vnf_class("cgnat"):  # a plain `snat` has no blocks
+        return
     found = [(one["address"], one["label"]) for one in day.lab.glocal.json("nat", "who", public, "--at", then)["candidates"]]
     day.show(f"who had {public} at {then}", ", ".join(f"{label} at {address}" for address, label in found))
     day.find("the NAT knows who had the port", [] if (client.address, "lee") in found and len(set(dict(found))) == 1 else [f"{found}"])

@@ -102,7 +102,8 @@ def test_a_function_that_is_made_anew_gets_its_connections_back_but_not_one_that
     forgotten = Connection(lab, 2122)
     for text, count in ((f"{GOOD}:7", 3), (f"[{GOOD_V6}]:7", 3), (forgotten.private_tuple, 1)):
         await_stored(lab, text, count)
-    lab.reload("dc1")
+    with lab["fw-1"].start("sh", "-c", "echo looking; exec sleep 600").expect("looking"):  # as an operator's tcpdump
+        lab.reload("dc1")
     lab["fw-1"].sh("conntrack -D -p tcp --dport 2122")
     eventually(lambda: not lab.glocal.json("flow", "show", forgotten.private_tuple)["flows"][0]["survives"], "its row goes")
     for name in ("fw-1", "nat-1"):

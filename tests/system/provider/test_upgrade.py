@@ -13,6 +13,7 @@ import pytest
 
 from testbed import TOOLS, Lab, eventually
 from testbed.cluster_file import nft
+from testbed.functions import instances
 from testbed.provider.day import Day, Event, reference_file
 from testbed.provider.events import plan
 from testbed.provider.network import public_address
@@ -86,3 +87,10 @@ def test_a_provider_on_the_last_release_is_upgraded_under_traffic(report, tmp_pa
         assert stored(lab) == before
         day.live(goes)
         day.end()
+
+        def firewalls_carry_sessions():
+            return {row["carries_sessions"] for row in instances(lab).values() if row["class"] == "firewall"}
+
+        assert firewalls_carry_sessions() == {False}
+        lab.apply(vnf_classes=[file.vnf_class("firewall") | {"sessions": True}])
+        eventually(lambda: firewalls_carry_sessions() == {True}, "the firewalls are replaced", 60)
