@@ -57,6 +57,7 @@ class Page:
         script = """const found = [...document.querySelectorAll(arguments[0])].find(e => e.textContent.includes(arguments[1]));
                     found?.click();
                     return Boolean(found);"""
+        self.see(selector, text)
         eventually(lambda: bool(self.driver.execute_script(script, selector, text)), f"the page has {selector} with '{text}'")
 
     def type(self, selector: str, keys: str) -> None:

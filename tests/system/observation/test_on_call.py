@@ -230,6 +230,21 @@ def test_an_old_token_locks_no_tab_out(lab, tab):
     tab.see(".slots .primary")
 
 
+def test_a_tab_keeps_its_token_when_it_goes_on_before_the_first_answer(lab, tab):
+    tab.driver.execute_script("localStorage.clear()")
+    tab.driver.get("about:blank")
+    tab.driver.execute_cdp_cmd("Network.enable", {})
+    tab.driver.execute_cdp_cmd("Network.setBlockedURLs", {"urls": ["*/api/*"]})
+    try:
+        tab.enter(lab.address)
+        tab.see("body", "does not answer")
+    finally:
+        tab.driver.get("about:blank")
+        tab.driver.execute_cdp_cmd("Network.setBlockedURLs", {"urls": []})
+    tab.open("/store")
+    tab.see(".slots .primary")
+
+
 @pytest.mark.parametrize("width", [390, 800, 1366])
 def test_each_width_has_the_navigation_and_no_labels_overlap(lab, tab, width):
     def boxes(selector):

@@ -92,5 +92,5 @@ def test_a_provider_on_the_last_release_is_upgraded_under_traffic(report, tmp_pa
             return {row["carries_sessions"] for row in instances(lab).values() if row["class"] == "firewall"}
 
         assert firewalls_carry_sessions() == {False}
-        lab.apply(vnf_classes=[file.vnf_class("firewall") | {"sessions": True}])
+        lab.apply(vnf_classes=[file.vnf_class("firewall") | {"sessions": True, "drain_timeout": "5s"}])
         eventually(lambda: firewalls_carry_sessions() == {True}, "the firewalls are replaced", 60)

@@ -3,14 +3,14 @@
 import { useEffect, useState } from "preact/hooks";
 import { sentences } from "./format";
 
-/** Of this tab's address, until `glocal ui` has taken it. An old one must not replace what the other tabs use. */
-let untriedToken: string | null = null;
-
-/** Takes the token out of the address bar. It goes to storage that only pages of this host and port can read. */
+/**
+ * Takes the token out of the address bar. It goes to storage that only pages of this host and port can read: first to
+ * this tab's, until `glocal ui` has taken it, as an old one must not replace what the other tabs use.
+ */
 export function takeToken(): void {
   const token = new URLSearchParams(location.hash.slice(1)).get("token");
   if (!token) return;
-  untriedToken = token;
+  sessionStorage.setItem("token", token);
   history.replaceState(null, "", location.pathname + location.search);
 }
 
@@ -19,7 +19,7 @@ const longestReadMs = 70_000;
 const longestCommandMs = 40 * 60_000;
 
 async function request<T>(path: string, timeoutMs: number, body?: object): Promise<T> {
-  const untried = untriedToken;
+  const untried = sessionStorage.getItem("token");
   const token = untried ?? localStorage.getItem("token") ?? "";
   const response = await fetch(`/api/${path}`, {
     method: body ? "POST" : "GET",
@@ -30,7 +30,7 @@ async function request<T>(path: string, timeoutMs: number, body?: object): Promi
     throw new Error("'glocal ui' does not answer. Is it still running?");
   });
   if (untried !== null) {
-    if (untriedToken === untried) untriedToken = null;
+    if (sessionStorage.getItem("token") === untried) sessionStorage.removeItem("token");
     if (response.status === 401) return request(path, timeoutMs, body);
     localStorage.setItem("token", untried);
   }
