@@ -7,7 +7,7 @@ import pytest
 
 from testbed import ClusterFile, eventually, nft
 from testbed.functions import frame_function, instances, start_function
-from testbed.web import MALICIOUS, LongDownload, PageRequests, WebServer, fetches
+from testbed.web import BODY_BYTES, MALICIOUS, LongDownload, PageRequests, WebServer, fetches
 
 # Lets through the connections it saw begin, and no others: one that moves has to take its list along.
 FIREWALL = """
@@ -77,9 +77,9 @@ def test_a_page_comes_through_a_program_and_a_box_that_was_there_before(lab):
     match = {"protocol": "tcp", "source": "10.1.0.0/24", "destination": f"{MALICIOUS}/32"}
     lab.apply(services=[{"name": "other", "priority": 200, "match": [match], "chain": ["relay", "box"]}])
     lab.await_edges("other")
-    before = packets_into(lab, "relay-1")
+    before = lab["relay-1"].interface_counters("out")["rx_bytes"]
     assert fetches(lab["subscriber"], MALICIOUS)
-    assert packets_into(lab, "relay-1") - before > 100
+    assert lab["relay-1"].interface_counters("out")["rx_bytes"] - before > BODY_BYTES
     assert lab.glocal.succeeds("check", lab.directory / "cluster.yaml")
 
 
