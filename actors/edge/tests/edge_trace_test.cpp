@@ -381,7 +381,7 @@ TEST_CASE("what would be decided is foretold from rule to egress, and comes true
   CHECK(entries[6].node == "dc");
   CHECK(said[7] == "switch agent: eid_route eid=0.0.0.0/0 to_node=inet to_rloc=172.16.4.2");
   CHECK(entries[7].node == "dc");
-  CHECK(said[8] == "switch agent: verdict result=delivered");
+  CHECK(said[8] == "switch agent: verdict result=delivered reason=unless a function drops it");
   CHECK(entries[8].node == "inet");
   // Nothing came of it.
   CHECK_FALSE(w.published(connection));
@@ -447,7 +447,8 @@ TEST_CASE("each end of a walk is foretold") {
   step.spi = w.published(connection)->path;
   step.hops = 1;
   step.address = rloc_of_dc;
-  CHECK(last_of(connection, {record_of(trace_step::hit), step, record_of(trace_step::sent)}) == "delivered inet");
+  CHECK(last_of(connection, {record_of(trace_step::hit), step, record_of(trace_step::sent)}) ==
+        "delivered inet: unless a function drops it");
   w.put(store::table::digests, "firewall", model::encode(model::class_digest{"firewall", {}}));
   CHECK(last_of("tcp 10.1.0.7:5 > 203.0.113.9:80",
                 {record_of(trace_step::rule, 0, cookie_of_web), record_of(trace_step::packet_in, asked_rule)}) ==
