@@ -72,11 +72,7 @@ void path_programmer::advance(model::path_id id) {
   const auto* path = view_.path(id);
   if (path == nullptr)
     return fetch_path(id);
-  std::vector<std::string> unknown;
-  for (const auto& name : path->instances)
-    if (model::is_instance(name) && view_.instance(name) == nullptr)
-      unknown.push_back(name);
-  if (!unknown.empty())
+  if (const auto unknown = view_.unknown_instances(*path); !unknown.empty())
     return fetch_instances(id, unknown);
   const bool is_in_switch =
       std::ranges::any_of(wait->second.misses, [](const auto& miss) { return miss.hold == no_hold; });
@@ -123,21 +119,25 @@ void path_programmer::fetch_instances(model::path_id id, const std::vector<std::
   store::batch operations;
   for (const auto& name : names)
     operations.push_back(store::get_op{store::table::instances, model::keys::instance(name)});
-  context_.store.execute(
-      std::move(operations), [this, id](expected<std::vector<store::op_result>, store::store_error> results) {
-        if (!end_fetch(id))
-          return;
-        if (!results)
-          return give_up(id, drop_reason::store_unavailable);
-        for (const auto& result : *results) {
-          auto instance = result.found ? model::decode<model::vnf_instance>(result.found->value) : std::nullopt;
-          if (!instance)
-            return give_up(id, drop_reason::unknown_path);
-          if (view_.add(*instance))
-            follow_instance(instance->name);
-        }
-        advance(id);
-      });
+  context_.store.execute(std::move(operations),
+                         [this, id](expected<std::vector<store::op_result>, store::store_error> results) {
+                           if (!end_fetch(id))
+                             return;
+                           if (!results)
+                             return give_up(id, drop_reason::store_unavailable);
+                           add_instances(*results) ? advance(id) : give_up(id, drop_reason::unknown_path);
+                         });
+}
+
+bool path_programmer::add_instances(std::span<const store::op_result> rows) {
+  for (const auto& row : rows) {
+    const auto instance = row.found ? model::decode<model::vnf_instance>(row.found->value) : std::nullopt;
+    if (!instance)
+      return false;
+    if (view_.add(*instance))
+      follow_instance(instance->name);
+  }
+  return true;
 }
 
 bool path_programmer::end_fetch(model::path_id id) {
@@ -281,7 +281,7 @@ void path_programmer::refresh() {
       return true;
     if (!view_.is_lost(id))
       return program(*view_.path(id));
-    if (lost_.try_emplace(id, context_.now()).second)
+    if (lost_.try_emplace(id, context_.now() + lost_path_patience).second)
       context_.send_later(lost_path_patience, runtime::tick_atom_v);
     return true;
   });
@@ -302,20 +302,34 @@ void path_programmer::disconnect(port_id in_arm) {
 }
 
 void path_programmer::forget_lost_paths() {
-  const auto now = context_.now();
   std::erase_if(lost_, [this](const auto& each) { return !view_.is_lost(each.first); });
-  std::vector<model::path_id> gone;
-  for (const auto& [id, since] : lost_)
-    if (now - since >= lost_path_patience)
-      gone.push_back(id);
-  if (gone.empty())
-    return;
-  const auto& counted = context_.southbound.statistics();
-  for (const auto id : gone) {
-    lost_.erase(id);
-    if (programmed_.contains(id))
-      unprogram(id, counted);
-  }
+  for (auto& [id, due] : lost_)
+    if (due <= context_.now()) {
+      due = std::chrono::steady_clock::time_point::max();
+      forget_if_store_agrees(id);
+    }
+}
+
+/// Its flows end with it, and would get other instances of all classes. So the view alone does not decide: a path and
+/// its instances are watched at different slots, and on a bad link one watch may be far behind the other.
+void path_programmer::forget_if_store_agrees(model::path_id id) {
+  store::batch operations{store::get_op{store::table::paths, model::keys::path(id)}};
+  std::optional<model::service_path> seen;
+  if (const auto* path = view_.path(id))
+    for (const auto& name : view_.unknown_instances(seen.emplace(*path)))
+      operations.push_back(store::get_op{store::table::instances, model::keys::instance(name)});
+  context_.store.execute(std::move(operations), [this, id, seen](const store::batch_reply& results) {
+    if (lost_.erase(id) == 0 || !programmed_.contains(id))
+      return;
+    if (results) {
+      const auto& row = results->front().found;
+      const auto stored = row ? model::decode<model::service_path>(row->value) : std::nullopt;
+      const bool has_instances = add_instances(std::span{*results}.subspan(1));
+      if (view_.is_lost(id) && (!stored || (stored == seen && !has_instances)))
+        return unprogram(id, context_.southbound.statistics());
+    }
+    follow_path(id);
+  });
 }
 
 void path_programmer::look_for_idle_paths() {

@@ -18,6 +18,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <unordered_map>
 #include <vector>
 
@@ -108,6 +109,8 @@ private:
   void advance(model::path_id id);
   void fetch_path(model::path_id id);
   void fetch_instances(model::path_id id, const std::vector<std::string>& names);
+  /// Puts what was read of table `instances` into the view. False when the store lacks one.
+  [[nodiscard]] bool add_instances(std::span<const store::op_result> rows);
   /// Whether something still waits for the answer.
   [[nodiscard]] bool end_fetch(model::path_id id);
   void give_up(model::path_id id, dataplane::drop_reason reason);
@@ -123,6 +126,7 @@ private:
   void look_for_idle_paths();
   void try_uncounted_paths(std::vector<model::path_id> unused);
   void forget_lost_paths();
+  void forget_if_store_agrees(model::path_id id);
 
   const agent_context& context_;
   command_queue& commands_;
@@ -141,7 +145,7 @@ private:
   crossed_places crossed_{context_};
   /// Some of those that are marked as used: a new flow's look among all took a twentieth of the actors' time.
   std::array<std::optional<model::path_id>, 2048> used_lately_;
-  /// Paths in the switch that is_lost() is true of, and since when.
+  /// Paths in the switch that is_lost() is true of, and when the store is to be asked: never, while it is.
   std::map<model::path_id, std::chrono::steady_clock::time_point> lost_;
   /// Programmed ones that have changed.
   std::set<model::path_id> stale_paths_;

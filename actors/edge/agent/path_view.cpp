@@ -83,9 +83,15 @@ const model::vnf_instance* path_view::instance(const std::string& name) const {
 
 bool path_view::is_lost(model::path_id id) const {
   const auto path = paths_.find(id);
-  return path == paths_.end() || std::ranges::any_of(path->second.instances, [this](const auto& name) {
-           return model::is_instance(name) && !instances_.contains(name);
-         });
+  return path == paths_.end() || !unknown_instances(path->second).empty();
+}
+
+std::vector<std::string> path_view::unknown_instances(const model::service_path& path) const {
+  std::vector<std::string> out;
+  for (const auto& name : path.instances)
+    if (model::is_instance(name) && !instances_.contains(name))
+      out.push_back(name);
+  return out;
 }
 
 std::string path_view::where_of(const model::service_path& path) const {

@@ -35,6 +35,7 @@ public:
   [[nodiscard]] bool is_live() const noexcept { return is_live_; }
   /// The path is no longer in the store, or one of its instances is not: nobody would repair it.
   [[nodiscard]] bool is_lost(model::path_id id) const;
+  [[nodiscard]] std::vector<std::string> unknown_instances(const model::service_path& path) const;
   /// "fw-1 at dc1, opt-1 at dc2"
   [[nodiscard]] std::string where_of(const model::service_path& path) const;
 

@@ -176,12 +176,22 @@ TEST_CASE("flows end with an instance that has ended for good, unless their path
   w.raise(connection);
   const auto path = w.published(connection).value().path;
   REQUIRE(w.execute(store::erase_op{store::table::instances, "fw-1", {}}).ok());
-  const bool is_repaired = GENERATE(false, true);
+  const bool is_repaired = GENERATE(false, true), hears_late = GENERATE(false, true);
+  CAPTURE(is_repaired, hears_late);
+  w.e1_client = w.make_client(w.s1);
+  w.simulation.network().set_faults([=](const auto& frame) {
+    return runtime::frame_verdict{hears_late && (frame.from == "e1" || frame.to == "e1")};
+  });
   if (is_repaired) { // earlier, but the watches are of different slots
     w.put(store::table::instances, "fw-2", model::encode(model::vnf_instance{"fw-2", "firewall", "dc", rloc_of_dc}));
     w.put(store::table::paths, model::keys::path(path), model::encode(model::service_path{path, "web", {"fw-2"}}));
   }
   w.pass(lost_path_patience + 1s);
+  if (hears_late) {
+    CHECK(w.fast_path.all<dataplane::remove_path>().empty());
+    w.simulation.network().set_faults({});
+    w.pass(5 * lost_path_patience);
+  }
   CHECK(w.fast_path.all<dataplane::remove_path>().size() == (is_repaired ? 0 : 1));
 }
 
