@@ -156,7 +156,7 @@ function(glocal_test name)
   else()
     add_test(NAME ${name} COMMAND ${name})
   endif()
-  # Against hangs alone: under the sanitizers three of them take 150 to 280 s.
+  # Against hangs alone: under the sanitizers the longest take several minutes. Split one that nears this with GROUPS.
   set_tests_properties(${entries} PROPERTIES LABELS ${arg_LABEL} TIMEOUT 900 SKIP_RETURN_CODE 77)
   if(arg_SECONDS)
     set_tests_properties(${entries} PROPERTIES COST ${arg_SECONDS})
