@@ -32,13 +32,9 @@ glocal_fuzzer(router_fuzz SOURCES router/router_fuzz.cpp LINKS glocal_router glo
 
 add_subdirectory(roles)
 
-# Sets in the store and at an edge, and RADIUS accounting as a source of their members.
-glocal_folder(glocal_sets sets LINKS glocal_config glocal_actors_edge_shared)
-glocal_folder(glocal_subscribers subscribers LINKS glocal_sets nlohmann_json::nlohmann_json)
-glocal_folder(glocal_radius radius LINKS glocal_subscribers)
-glocal_test(sets_test THREADS "[threads]" FOLDERS sets subscribers radius LINKS glocal_radius)
-glocal_fuzzer(set_head_fuzz SOURCES sets/set_head_fuzz.cpp LINKS glocal_sets)
-glocal_fuzzer(radius_fuzz SOURCES radius/radius_fuzz.cpp LINKS glocal_radius)
+# An edge's copies of the sets.
+glocal_folder(glocal_sets sets LINKS glocal_config glocal_stored_sets glocal_actors_edge_shared)
+glocal_test(sets_test CAF THREADS "[threads]" FOLDERS sets ../actors/subscribers ../actors/radius LINKS glocal_sets glocal_radius)
 
 # What glocal, glocald and glocal-injector share of faults.
 glocal_folder(glocal_faults faults COLD LINKS glocal_plans glocal_process)
@@ -54,7 +50,7 @@ glocal_folder(glocal_flow_listing flows COLD LINKS glocal_http glocal_model gloc
 glocal_test(flow_listing_test FOLDERS flows LINKS glocal_flow_listing)
 # A write to the store over HTTP is parsed here.
 glocal_library(glocal_store_requests SOURCES api/position_token.cpp api/store_requests.cpp LINKS glocal_http glocal_model glocal_store)
-glocal_folder(glocal_api api EXCEPT "position_token|store_requests" CAF COLD LINKS glocal_store_requests glocal_faults glocal_flow_listing glocal_health glocal_telemetry glocal_http glocal_catalogue glocal_edge_node glocal_radius glocal_router glocal_actors_lisp)
+glocal_folder(glocal_api api EXCEPT "position_token|store_requests" CAF COLD LINKS glocal_store_requests glocal_faults glocal_flow_listing glocal_health glocal_telemetry glocal_http glocal_catalogue glocal_edge_node glocal_sets glocal_radius glocal_router glocal_actors_lisp)
 glocal_fuzzer(store_requests_fuzz SOURCES api/store_requests_fuzz.cpp LINKS glocal_api)
 
 add_subdirectory(daemon)

@@ -1,21 +1,10 @@
 #include "actors/members/label_history.hpp"
 
-#include "dataplane/classify/member_table.hpp"
-
 #include <algorithm>
 
 namespace glocal::members {
-namespace {
-
-std::optional<ip_prefix> address_in(std::string_view key) {
-  const auto match = match_of(key);
-  return match && dataplane::is_address(*match) ? match->source : std::nullopt;
-}
-
-} // namespace
-
 void label_history::note(std::string_view key, std::string_view former, time_point until) {
-  const auto prefix = address_in(key);
+  const auto prefix = address_of(key);
   if (!prefix)
     return;
   if (in_order_.size() == most_changes) {
@@ -28,23 +17,28 @@ void label_history::note(std::string_view key, std::string_view former, time_poi
   lengths_.set(prefix->length);
 }
 
-std::string label_history::label_at(const member_list& now, const ip_address& address, time_point when) const {
-  if (latest_ <= when)
-    return std::string{now.label_of(address)};
+label_history::labelled_prefix label_history::label_at(const member_list& now, const ip_prefix& inner,
+                                                       time_point when) const {
+  if (latest_ <= when) {
+    const auto found = now.labelled_around(inner);
+    return found ? labelled_prefix{std::string{found->label}, address_of(found->key).value_or(inner).length}
+                 : labelled_prefix{};
+  }
   std::map<std::uint8_t, std::string_view, std::greater<>> by_length;
-  for (const auto& member : now.containing(ip_prefix::make(address, address.bits())))
-    if (const auto prefix = address_in(member.key))
+  for (const auto& member : now.containing(inner))
+    if (const auto prefix = address_of(member.key))
       by_length[prefix->length] = member.label;
-  for (unsigned length = 0; length <= address.bits(); ++length) {
+  for (unsigned length = 0; length <= inner.length; ++length) {
     if (!lengths_[length])
       continue;
-    const auto [first, end] = labels_.equal_range(ip_prefix::make(address, static_cast<std::uint8_t>(length)));
+    const auto [first, end] = labels_.equal_range(ip_prefix::make(inner.address, static_cast<std::uint8_t>(length)));
     if (const auto then = std::find_if(first, end, [&](const auto& each) { return each.second.until > when; });
         then != end)
       by_length[static_cast<std::uint8_t>(length)] = then->second.label;
   }
   const auto labelled = std::ranges::find_if(by_length, [](const auto& each) { return !each.second.empty(); });
-  return labelled == by_length.end() ? std::string{} : std::string{labelled->second};
+  return labelled == by_length.end() ? labelled_prefix{}
+                                     : labelled_prefix{std::string{labelled->second}, labelled->first};
 }
 
 } // namespace glocal::members

@@ -21,8 +21,13 @@ public:
 
   /// The member has had this label, which may be empty, until then. REQUIRES: times do not decrease.
   void note(std::string_view key, std::string_view former, time_point until);
-  /// As member_list::label_of() was at that time. @param now the set's members now.
-  [[nodiscard]] std::string label_at(const member_list& now, const ip_address& address, time_point when) const;
+  struct labelled_prefix {
+    /// Empty: there is none.
+    std::string label{};
+    std::uint8_t length = 0;
+  };
+  /// As member_list::labelled_around() was at that time. @param now the set's members now.
+  [[nodiscard]] labelled_prefix label_at(const member_list& now, const ip_prefix& inner, time_point when) const;
 
 private:
   struct former_label {

@@ -25,8 +25,10 @@ TEST_CASE("labels are told as they were at any time") {
     states.push_back(std::move(next));
   }
   for (std::size_t step = 0; step < states.size(); ++step) {
-    const auto address = any_address();
-    REQUIRE(history.label_at(states.back(), address, time_of(step)) == states[step].label_of(address));
+    const auto host = any_address();
+    const ip_prefix address{host, host.bits()};
+    REQUIRE(history.label_at(states.back(), address, time_of(step)).label ==
+            states[step].labelled_around(address).value_or(record{}).label);
   }
 }
 

@@ -10,12 +10,13 @@
 #include <algorithm>
 #include <array>
 #include <cstring>
+#include <ranges>
 
 namespace glocal::members {
 
 namespace {
 
-constexpr char v4_kind = 4, v6_kind = 6, match_kind = 'm';
+constexpr char v4_kind = 4, v6_kind = 6, match_kind = 'm', name_kind = 'n', terms_kind = 't';
 constexpr std::size_t v4_key_bytes = 6, v6_key_bytes = 18;
 
 std::size_t byte_at(std::string_view bytes, std::size_t at) noexcept {
@@ -77,6 +78,47 @@ std::optional<dataplane::rule_match> match_of(std::string_view key) {
     return {};
   const auto match = dataplane::parse_rule_match(key.substr(2));
   return match ? std::optional{*match} : std::nullopt;
+}
+
+std::string name_key(std::string_view folded) {
+  return std::string{name_kind, static_cast<char>(folded.size())}.append(folded);
+}
+
+std::string terms_key(std::string_view folded) {
+  return std::string{terms_kind, static_cast<char>(folded.size())}.append(folded);
+}
+
+std::optional<std::string_view> name_in(std::string_view key) noexcept {
+  const bool is_one = key.size() > 2 && (key[0] == name_kind || key[0] == terms_kind);
+  return is_one ? std::optional{key.substr(2)} : std::nullopt;
+}
+
+bool is_terms_key(std::string_view key) noexcept {
+  return key.starts_with(terms_kind);
+}
+
+bool is_key(std::string_view key) {
+  return address_of(key) || name_in(key) || match_of(key);
+}
+
+member name_member(std::string_view name, name_rule rule, rate_plan plan) {
+  const auto folded = rule.fold(name);
+  return {name_key(folded), folded == name ? std::string{} : std::string{name}, plan};
+}
+
+std::string record_terms::text() const {
+  std::string out;
+  for (const auto& each : sets)
+    out.append(out.empty() ? "" : " ").append(each);
+  return site.empty() ? out : out + '\t' + site;
+}
+
+record_terms record_terms::of(std::string_view text) {
+  const auto tab = std::min(text.find('\t'), text.size());
+  record_terms out{.site = std::string{text.substr(std::min(tab + 1, text.size()))}};
+  for (const auto word : std::views::split(text.substr(0, tab), ' '))
+    out.sets.emplace_back(std::string_view{word});
+  return out;
 }
 
 std::string text_of(std::string_view key) {

@@ -1,6 +1,7 @@
 #include "actors/members/member_list.hpp"
 
 #include <numeric>
+#include <utility>
 
 namespace glocal::members {
 
@@ -34,11 +35,12 @@ void member_list::count(record one, std::ptrdiff_t step) noexcept {
   const auto by = static_cast<std::size_t>(step);
   size_ += by;
   bytes_ += by * one.bytes();
-  labelled_ += one.label.empty() ? 0 : by;
-  if (const auto address = address_of(one.key))
+  if (const auto address = address_of(one.key)) {
     by_length_[address->address.is_v4() ? 0 : 1][address->length] += by;
-  else
-    matches_ += by;
+    labelled_ += one.label.empty() ? 0 : by;
+  } else {
+    (name_in(one.key) ? names_ : matches_) += by;
+  }
 }
 
 bool member_list::put(record one) {
@@ -109,10 +111,14 @@ std::vector<record> member_list::containing(const ip_prefix& inner) const {
   return out;
 }
 
-std::string_view member_list::label_of(const ip_address& address) const {
-  std::string_view out;
+std::optional<record> member_list::labelled_around(const ip_prefix& inner) const {
+  std::optional<record> out;
   if (labelled_ > 0)
-    each_containing({address, address.bits()}, [&](record one) { return (out = one.label).empty(); });
+    each_containing(inner, [&](record one) {
+      if (!one.label.empty())
+        out = one;
+      return !out;
+    });
   return out;
 }
 
@@ -134,12 +140,31 @@ std::size_t member_list::v4_addresses() const noexcept {
   return std::accumulate(by_length_[0].begin(), by_length_[0].end(), std::size_t{0});
 }
 
+void each_pair(const member_list& one, const member_list& other,
+               const std::function<void(std::optional<record>, std::optional<record>)>& visit) {
+  auto run = other.runs_.begin();
+  std::string_view rest = run->second;
+  const auto take_next = [&] {
+    while (rest.empty() && std::next(run) != other.runs_.end())
+      rest = (++run)->second;
+    return take_record(rest);
+  };
+  auto next = take_next();
+  one.each([&](record each) {
+    for (; next && next->key < each.key; next = take_next())
+      visit(std::nullopt, next);
+    visit(each, next && next->key == each.key ? std::exchange(next, take_next()) : std::nullopt);
+  });
+  for (; next; next = take_next())
+    visit(std::nullopt, next);
+}
+
 bool each_change(std::string_view log, const std::function<void(bool is_added, record)>& visit) {
   while (!log.empty()) {
     const auto operation = log.front();
     log.remove_prefix(1);
     const auto one = take_record(log);
-    if (!one || (operation != addition && operation != removal) || !match_of(one->key))
+    if (!one || (operation != addition && operation != removal) || !is_key(one->key))
       return false;
     visit(operation == addition, *one);
   }

@@ -94,7 +94,9 @@ TEST_CASE("an address has the label of the longest prefix that has one") {
   member_list list;
   for (const auto* line : {"10.0.0.0/8 all", "10.1.0.0/24 street", "10.1.0.7", "10.1.0.8 bob"})
     list.put(parse_line(line).value().value_or(member{}).view());
-  const auto label = [&](const char* address) { return list.label_of(parse_ip(address).value()); };
+  const auto label = [&](const char* address) {
+    return list.labelled_around(parse_prefix(address).value()).value_or(record{}).label;
+  };
   CHECK(label("10.1.0.8") == "bob");
   CHECK(label("10.1.0.7") == "street");
   CHECK(label("10.2.0.1") == "all");

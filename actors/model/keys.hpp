@@ -91,7 +91,7 @@ inline constexpr std::string_view all_drain_orders = "drain/", all_drain_reports
   return std::to_string(order) + (is_quiet ? " drained" : " draining");
 }
 
-/// Table `sets`: the bytes that an edge has left for sets. The other rows are in node/sets/set_head.hpp.
+/// Table `sets`: the bytes that an edge has left for sets. The other rows are in actors/sets/set_head.hpp.
 [[nodiscard]] inline std::string set_room(std::string_view edge) {
   return "room/" + std::string{edge};
 }

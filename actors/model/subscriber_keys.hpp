@@ -1,7 +1,9 @@
 #pragma once
 // Table `sets`: the rows of plans, leases and usage, and the names of the sets that glocal keeps itself.
 
+#include <charconv>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -10,14 +12,27 @@ namespace glocal::model {
 /// They tell the edges the holders of addresses. No command or service can name one, and they sort behind all others.
 namespace own_sets {
 inline constexpr char mark = '~';
+/// Each before a tenant's number.
+inline constexpr std::string_view accounting = "~accounting-", leases = "~leases-", records = "~subscribers-";
 [[nodiscard]] inline bool is_one(std::string_view name) noexcept {
   return name.starts_with(mark);
 }
 [[nodiscard]] inline std::string of_accounting(std::uint32_t tenant) {
-  return "~accounting-" + std::to_string(tenant);
+  return std::string{accounting} + std::to_string(tenant);
+}
+/// Has the subscribers' records.
+[[nodiscard]] inline std::string of_records(std::uint32_t tenant) {
+  return std::string{records} + std::to_string(tenant);
+}
+/// Nothing for the name of another set.
+[[nodiscard]] inline std::optional<std::uint32_t> tenant_of(std::string_view name) noexcept {
+  std::uint32_t out = 0;
+  const auto digits = name.substr(name.rfind('-') + 1);
+  return is_one(name) && std::from_chars(digits.begin(), digits.end(), out).ec == std::errc{} ? std::optional{out}
+                                                                                              : std::nullopt;
 }
 [[nodiscard]] inline std::string of_leases(std::uint32_t tenant) {
-  return "~leases-" + std::to_string(tenant);
+  return std::string{leases} + std::to_string(tenant);
 }
 } // namespace own_sets
 

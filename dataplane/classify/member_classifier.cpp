@@ -31,12 +31,24 @@ bool have_tables(std::span<const set_question> sets) noexcept {
 void ask_each(std::span<const set_question> sets, std::span<const packet_fields> packets,
               std::span<membership> answers) noexcept {
   std::ranges::fill(answers, have_tables(sets) ? membership::yes : membership::unread);
-  for (const auto& [table, subject] : sets)
-    if (table)
-      table->narrow(subject, packets, answers);
+  for (const auto& each : sets)
+    each.narrow(packets, answers);
 }
 
 } // namespace
+
+void set_question::narrow(std::span<const packet_fields> packets, std::span<membership> answers) const noexcept {
+  if (!table)
+    return;
+  if (!of_names)
+    return table->narrow(subject, packets, answers);
+  std::array<membership, max_classify_burst> by_name; // NOLINT: filled in the next line
+  std::ranges::copy(answers, by_name.begin());
+  table->narrow(subject, packets, answers);
+  of_names->narrow(subject, packets, std::span{by_name}.first(answers.size()));
+  for (std::size_t i = 0; i < answers.size(); ++i)
+    answers[i] = std::max(answers[i], by_name[i]);
+}
 
 bool set_questions::are_read() const noexcept {
   return have_tables(sets) && std::ranges::all_of(except, have_tables, &exception::sets);

@@ -16,6 +16,11 @@ struct set_question {
   /// Null: the set is not read yet.
   std::shared_ptr<const member_table> table;
   set_subject subject = set_subject::packet;
+  /// The addresses that the set's names hold; null if it has no names.
+  std::shared_ptr<const member_table> of_names{};
+
+  /// As member_table::narrow(), for the members of both tables. It does nothing while the set is not read.
+  void narrow(std::span<const packet_fields> packets, std::span<membership> answers) const noexcept;
 };
 
 /// A packet has to fit all of `sets`, and none of `except`.

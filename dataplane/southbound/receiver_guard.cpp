@@ -48,8 +48,8 @@ struct service_match {
     auto answer = membership::yes;
     if (sets != nullptr)
       for (const auto& each : sets->questions.sets)
-        if (is_of_destination(each) && each.table)
-          each.table->narrow(each.subject, {&flow, 1}, {&answer, 1});
+        if (is_of_destination(each))
+          each.narrow({&flow, 1}, {&answer, 1});
     return answer == membership::yes;
   }
 };

@@ -3,9 +3,9 @@
 #include "actors/catalogue/catalogue_table.hpp"
 #include "actors/model/catalogue_keys.hpp"
 #include "actors/model/subscriber_keys.hpp"
+#include "actors/sets/set_plans.hpp"
 #include "node/api/set_api.hpp"
 #include "node/http/http_api.hpp"
-#include "node/subscribers/set_plans.hpp"
 
 #include <chrono>
 #include <ranges>
@@ -67,14 +67,14 @@ actors::stored_catalogue read_headless(const store_caller& store, actors::catalo
 
 set_names read_set_names(const store_caller& store) try {
   const auto rows = set_rows_of(store);
-  auto out = read_plans(rows) | std::views::keys | std::ranges::to<set_names>();
-  rows.scan(set_keys::all_heads, [&](const auto& page) {
+  auto out = actors::read_plans(rows) | std::views::keys | std::ranges::to<set_names>();
+  rows.scan(actors::set_keys::all_heads, [&](const auto& page) {
     for (const auto& row : page)
-      out.insert(row.key.substr(set_keys::all_heads.size()));
+      out.insert(row.key.substr(actors::set_keys::all_heads.size()));
   });
   std::erase_if(out, model::own_sets::is_one);
   return out;
-} catch (const set_error& failure) {
+} catch (const actors::set_error& failure) {
   throw api_refusal{503, failure.what(), "unavailable"};
 }
 

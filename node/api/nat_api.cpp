@@ -1,6 +1,7 @@
 #include "node/api/nat_api.hpp"
 
 #include "actors/edge/shared/nat_class.hpp"
+#include "actors/subscribers/holder_history.hpp"
 #include "dataplane/southbound/port_config.hpp"
 #include "node/api/body_fields.hpp"
 #include "node/api/catalogue_store.hpp"
@@ -8,7 +9,6 @@
 #include "node/api/set_api.hpp"
 #include "node/api/subscriber_api.hpp"
 #include "node/http/request_body.hpp"
-#include "node/subscribers/holder_history.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -80,10 +80,10 @@ std::string forward_key(const actors::nat_class& nat, const model::nat_socket& o
 
 /// What the history of its address adds to a user of a port.
 void add_holders(std::vector<api::nat_port_user>& to, const api::nat_port_user& user,
-                 const std::vector<held_address>& holders, unix_ms when) {
+                 const std::vector<actors::held_address>& holders, actors::unix_ms when) {
   if (holders.empty())
     to.push_back(user);
-  for (const auto& [prefix, held] : holders) {
+  for (const auto& [prefix, held, from] : holders) {
     auto& row = to.emplace_back(user);
     using enum api::holder_time;
     row.label = held.label;
@@ -115,16 +115,18 @@ api::nat_list answer_with_nats(const store_caller& caller) {
   return out;
 }
 
-api::nat_port_users answer_with_port_users(const store_caller& caller, const api_call& call) {
+api::nat_port_users answer_with_port_users(const store_caller& caller, members::name_rule names, const api_call& call) {
   const auto wanted = socket_in(call.query.contains("public") ? call.query.at("public") : "");
-  const auto when = time_asked_for(call).value_or(unix_now());
+  const auto when = time_asked_for(call).value_or(actors::unix_now());
   const auto rows = set_rows_of(caller);
   api::nat_port_users out{text_of_socket(wanted), when};
   for (const auto& [name, history] : read_pool_histories(caller))
-    for (const auto& user : users_of_port(history, wanted.address, wanted.port, when))
-      add_holders(out.candidates,
-                  {to_string(user.inner), name, user.tenant, text_of_block(user.block), user.is_lingering},
-                  held_around(history_of(rows, ip_prefix::make(user.inner, user.inner.bits())), when), when);
+    for (const auto& user : actors::users_of_port(history, wanted.address, wanted.port, when))
+      add_holders(
+          out.candidates, {to_string(user.inner), name, user.tenant, text_of_block(user.block), user.is_lingering},
+          actors::held_around(
+              actors::history_of(rows, ip_prefix::make(user.inner, user.inner.bits()), {names, user.tenant}), when),
+          when);
   return out;
 }
 

@@ -21,7 +21,7 @@ std::string class_in_key(std::string_view key, std::string_view prefix) {
   return std::string{key.substr(0, key.find('/'))};
 }
 
-std::map<std::string, std::vector<model::nat_heartbeat>> read_heartbeats(const set_rows& rows) {
+std::map<std::string, std::vector<model::nat_heartbeat>> read_heartbeats(const actors::set_rows& rows) {
   std::map<std::string, std::vector<model::nat_heartbeat>> out;
   for (const auto& row : rows.scan(nat_keys::all_heartbeats))
     if (auto heartbeat = model::decode<model::nat_heartbeat>(row.value))
@@ -30,15 +30,16 @@ std::map<std::string, std::vector<model::nat_heartbeat>> read_heartbeats(const s
 }
 
 /// Those from `after` on, and the last one in any case.
-pool_history versions_of_class(const store_caller& caller, const catalogue& now, const std::string& name,
-                               unix_ms after) {
+actors::pool_history versions_of_class(const store_caller& caller, const catalogue& now, const std::string& name,
+                                       actors::unix_ms after) {
   const auto key = model::keys::vnf_class(name);
   const auto* events = now.stored.history(key);
-  pool_history out;
+  actors::pool_history out;
   if (events == nullptr)
     return out;
   for (const auto& event : *events) {
-    pool_period period{.version = event.version, .since = static_cast<unix_ms>(event.origin.unix_seconds) * 1000};
+    actors::pool_period period{.version = event.version,
+                               .since = static_cast<actors::unix_ms>(event.origin.unix_seconds) * 1000};
     if (period.since < after && &event != &events->back())
       continue;
     const auto bytes = event.is_removal ? std::string{} : read_version(caller, now, key, event.version);
@@ -53,7 +54,7 @@ pool_history versions_of_class(const store_caller& caller, const catalogue& now,
 }
 
 struct read_histories {
-  std::map<std::string, pool_history> by_class;
+  std::map<std::string, actors::pool_history> by_class;
   /// What makes the rows equal to them.
   store::batch writes;
   store::revision head_version = 0;
@@ -66,10 +67,10 @@ read_histories read_and_update(const store_caller& caller) {
   const auto now = read_catalogue(caller, actors::catalogue_extent::classes);
   read_histories out{{}, {}, now.stored.head_version};
   for (const auto& row : stored) {
-    auto period = pool_period_in(row.value);
+    auto period = actors::pool_period_in(row.value);
     if (!period)
-      throw set_error{set_error::kind::damaged,
-                      "row '" + row.key + "' of table sets is damaged; restore it from a backup"};
+      throw actors::set_error{actors::set_error::kind::damaged,
+                              "row '" + row.key + "' of table sets is damaged; restore it from a backup"};
     out.by_class[class_in_key(row.key, nat_keys::all_history)].push_back(std::move(*period));
   }
   for (const auto& each : now.classes)
@@ -79,9 +80,9 @@ read_histories read_and_update(const store_caller& caller) {
   for (auto& [name, history] : out.by_class) {
     const auto before = history;
     if (out.head_version != 0) // a store that is being restored has its catalogue last
-      add_versions(history, versions_of_class(caller, now, name, history.empty() ? 0 : history.back().since),
-                   unix_now());
-    follow_heartbeats(history, heartbeats[name], unix_now());
+      actors::add_versions(history, versions_of_class(caller, now, name, history.empty() ? 0 : history.back().since),
+                           actors::unix_now());
+    actors::follow_heartbeats(history, heartbeats[name], actors::unix_now());
     for (std::size_t i = 0; i < history.size(); ++i) {
       if (i < before.size() && before[i] == history[i])
         continue;
@@ -97,7 +98,7 @@ read_histories read_and_update(const store_caller& caller) {
 
 } // namespace
 
-std::map<std::string, pool_history> read_pool_histories(const store_caller& caller) {
+std::map<std::string, actors::pool_history> read_pool_histories(const store_caller& caller) {
   return read_and_update(caller).by_class;
 }
 

@@ -1,15 +1,15 @@
-// The histories of all carrier-grade NATs in the store (node/subscribers/pool_history.hpp).
+// The histories of all carrier-grade NATs in the store (actors/subscribers/pool_history.hpp).
 //
 // Each call blocks, and throws api_refusal or set_error.
 #pragma once
 
+#include "actors/subscribers/pool_history.hpp"
 #include "node/api/store_caller.hpp"
-#include "node/subscribers/pool_history.hpp"
 
 namespace glocal::node {
 
 /// By class, as they are now: the rows, and what the catalogue and the instances have said since these were written.
-[[nodiscard]] std::map<std::string, pool_history> read_pool_histories(const store_caller& caller);
+[[nodiscard]] std::map<std::string, actors::pool_history> read_pool_histories(const store_caller& caller);
 
 /// Writes the rows. Any number of nodes may, as each write is a compare-and-set. Threading: one thread.
 class pool_historian {

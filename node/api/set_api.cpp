@@ -2,25 +2,17 @@
 
 #include "actors/edge/shared/set_rules.hpp"
 #include "actors/model/subscriber_keys.hpp"
+#include "actors/sets/set_plans.hpp"
 #include "base/memory.hpp"
 #include "base/os/thread_watch.hpp"
 #include "base/random.hpp"
 #include "node/answers/flows.hpp"
 #include "node/api/catalogue_store.hpp"
 #include "node/api/nat_api.hpp"
-#include "node/api/nat_history.hpp"
 #include "node/api/subscriber_api.hpp"
 #include "node/config/config_names.hpp"
 #include "node/http/request_body.hpp"
-#include "node/radius/radius_server.hpp"
-#include "node/radius/radius_sessions.hpp"
-#include "node/sets/set_upkeep.hpp"
-#include "node/subscribers/flow_endings.hpp"
-#include "node/subscribers/lease_book.hpp"
-#include "node/subscribers/retention_clock.hpp"
-#include "node/subscribers/set_plans.hpp"
-#include "node/subscribers/usage_ledger.hpp"
-#include "node/telemetry/exposition.hpp"
+#include "node/sets/set_bounds.hpp"
 
 #include <charconv>
 
@@ -32,7 +24,7 @@ using set_json = nlohmann::ordered_json;
 
 constexpr std::chrono::seconds set_call_time{10};
 
-api::set_log_position position_shown(const set_position& at) {
+api::set_log_position position_shown(const actors::set_position& at) {
   return {std::to_string(at.load), at.offset};
 }
 
@@ -54,62 +46,69 @@ void read_lines(members::member_list& into, const set_json& body, const char* fi
     throw api_refusal{400, "a member's plan is no field: end its line as in 'down=50M up=10M', or use sets/plan",
                       "invalid"};
   if (body.contains(field))
-    if (auto bad = add_lines(into, text_in(body, field)))
+    if (auto bad = actors::add_lines(into, text_in(body, field)))
       throw refused_line{field, std::move(*bad)};
 }
 
-api_refusal refusal_of(const set_error& failure) {
+api_refusal refusal_of(const actors::set_error& failure) {
   switch (failure.why) {
-  case set_error::kind::unavailable: return {503, failure.what(), "unavailable"};
-  case set_error::kind::unknown_outcome: return {504, failure.what(), "timeout"};
-  case set_error::kind::damaged: return {500, failure.what(), "damaged"};
-  case set_error::kind::too_large: return {409, failure.what(), "too_large"};
-  case set_error::kind::invalid: break;
+  case actors::set_error::kind::unavailable: return {503, failure.what(), "unavailable"};
+  case actors::set_error::kind::unknown_outcome: return {504, failure.what(), "timeout"};
+  case actors::set_error::kind::damaged: return {500, failure.what(), "damaged"};
+  case actors::set_error::kind::too_large: return {409, failure.what(), "too_large"};
+  case actors::set_error::kind::invalid: break;
   }
   return {422, failure.what(), "invalid"};
 }
 
-/// By set: the services that name it, and whether all edges need all of it.
-struct set_users {
-  std::vector<std::string> services;
-  bool needs_all = false;
-  /// One of them takes its members for subscribers.
-  bool has_subscribers = false;
-};
+std::vector<model::service> services_in_force(const store_caller& caller) {
+  return read_catalogue(caller, actors::catalogue_extent::in_force).services;
+}
 
-std::map<std::string, set_users> users_of_sets(const store_caller& caller) {
-  std::map<std::string, set_users> out;
-  for (const auto& service : read_catalogue(caller, actors::catalogue_extent::in_force).services)
-    for (const auto& [name, use] : actors::uses_of_sets({{0, service}})) {
-      out[name].services.push_back(service.name);
-      out[name].needs_all |= use.needs_all;
-      out[name].has_subscribers |= !use.tenants.empty();
-    }
+/// By set, the services that name it.
+std::map<std::string, std::vector<std::string>> users_of_sets(const store_caller& caller) {
+  std::map<std::string, std::vector<std::string>> out;
+  for (const auto& service : services_in_force(caller))
+    for (const auto& [name, use] : actors::uses_of_sets({{0, service}}))
+      out[name].push_back(service.name);
   return out;
 }
 
-/// For a holder_ledger, which asks for each batch of requests.
-auto destination_lists(const store_caller& caller) {
-  return [caller, known = std::set<std::string>{}, until = std::chrono::steady_clock::time_point{}]() mutable {
-    if (const auto now = std::chrono::steady_clock::now(); now >= until) {
-      known.clear();
-      for (const auto& [name, its] : users_of_sets(caller))
-        if (!its.has_subscribers)
-          known.insert(name);
-      until = now + std::chrono::milliseconds{250};
-    }
-    return known;
-  };
-}
+/// RADIUS asks for each batch of requests, so an answer is kept for a moment. Threading: thread-safe.
+class recent_set_uses {
+public:
+  explicit recent_set_uses(store_caller caller) : caller_{std::move(caller)} {}
+
+  actors::set_uses get() try {
+    const auto now = std::chrono::steady_clock::now();
+    if (const std::lock_guard lock{mutex_}; now < until_)
+      return known_;
+    std::vector<actors::service_binding> services;
+    for (auto& each : services_in_force(caller_))
+      services.push_back({0, std::move(each)});
+    const std::lock_guard lock{mutex_};
+    until_ = now + std::chrono::milliseconds{250};
+    return known_ = actors::uses_of_sets(services);
+  } catch (const api_refusal& failure) {
+    throw actors::set_error{actors::set_error::kind::unavailable, failure.what()};
+  }
+
+private:
+  const store_caller caller_;
+  std::mutex mutex_;
+  actors::set_uses known_;
+  std::chrono::steady_clock::time_point until_;
+};
 
 /// The GETs.
 class set_queries {
 public:
-  explicit set_queries(const store_caller& caller) : caller_{caller}, rows_{set_rows_of(caller)} {}
+  set_queries(const store_caller& caller, const cluster_config& config)
+      : caller_{caller}, config_{config}, rows_{set_rows_of(caller)} {}
 
   api::set_list list(const api_call& call) const {
     const auto heads = heads_of_users();
-    auto plans = read_plans(rows_);
+    auto plans = actors::read_plans(rows_);
     auto users = users_of_sets(caller_);
     for (const auto& [name, head] : heads)
       users.try_emplace(name);
@@ -120,12 +119,11 @@ public:
       if (call.query.contains("name") && call.query.at("name") != name)
         continue;
       const auto head = heads.find(name);
-      auto& row =
-          out.sets.emplace_back(api::listed_set{.name = name, .exists = head != heads.end(), .services = its.services});
+      auto& row = out.sets.emplace_back(api::listed_set{.name = name, .exists = head != heads.end(), .services = its});
       if (plans.contains(name))
         row.plan = plan_if_limited(plans.at(name));
       if (row.exists) {
-        row.members = count_members(rows_, head->second);
+        row.members = actors::count_members(rows_, head->second);
         row.position = position_shown(head->second.end);
       }
     }
@@ -179,7 +177,7 @@ public:
       if (by == "address")
         each_around(head, *address, add);
       else
-        read_members(rows_, head).each([&, &label = wanted](members::record one) {
+        actors::read_members(rows_, head).each([&, &label = wanted](members::record one) {
           if (one.label == label)
             add(one);
         });
@@ -187,36 +185,38 @@ public:
     return {std::move(found)};
   }
 
-  auto holders(const api_call& call) const { return answer_with_holders(rows_, call); }
+  auto holders(const api_call& call) const { return answer_with_holders(rows_, config_.subscribers.names, call); }
   auto usage(const api_call& call) const { return answer_with_usage(rows_, call); }
   auto nats(const api_call&) const { return answer_with_nats(caller_); }
-  auto port_users(const api_call& call) const { return answer_with_port_users(caller_, call); }
+  auto port_users(const api_call& call) const {
+    return answer_with_port_users(caller_, config_.subscribers.names, call);
+  }
   auto forwards(const api_call&) const { return answer_with_forwards(caller_); }
 
 private:
-  [[nodiscard]] std::map<std::string, set_head> heads_of_users() const {
+  [[nodiscard]] std::map<std::string, actors::set_head> heads_of_users() const {
     auto out = rows_.heads();
     std::erase_if(out, [](const auto& each) { return model::own_sets::is_one(each.first); });
     return out;
   }
 
   /// At least the first `count`.
-  [[nodiscard]] std::shared_ptr<const members::member_list> first_members(const set_head& head,
+  [[nodiscard]] std::shared_ptr<const members::member_list> first_members(const actors::set_head& head,
                                                                           std::uint64_t count) const {
     // A row has at least 400 members, and a removal takes at least 8 bytes of the log.
     auto rows_left = count / 400 + 1 + (head.end.offset - head.log_start + 3199) / 3200;
     return std::make_shared<const members::member_list>(
-        read_members(rows_, head, {.row = [&](auto, auto) { return rows_left > 0 && rows_left-- > 0; }}));
+        actors::read_members(rows_, head, {.row = [&](auto, auto) { return rows_left > 0 && rows_left-- > 0; }}));
   }
 
   /// The prefixes that contain the address, and the other members whose source does.
-  void each_around(const set_head& head, const ip_prefix& address,
+  void each_around(const actors::set_head& head, const ip_prefix& address,
                    const std::function<void(members::record)>& visit) const {
     std::vector<std::string> keys;
     for (int length = 0; length <= address.length; ++length)
       keys.push_back(members::key_of(ip_prefix::make(address.address, static_cast<std::uint8_t>(length))));
     std::ranges::sort(keys);
-    auto wanted = rows_with(keys);
+    auto wanted = actors::rows_with(keys);
     // Matches come last, so the rows that have any are those that no address follows.
     wanted.row = [has_key = wanted.row](std::string_view first, std::string_view next) {
       return has_key(first, next) || !members::address_of(next);
@@ -225,46 +225,19 @@ private:
       const auto match = members::match_of(key);
       return match && match->source && match->source->contains(address);
     };
-    read_members(rows_, head, wanted).each(visit);
+    actors::read_members(rows_, head, wanted).each(visit);
   }
 
   const store_caller caller_;
-  const set_rows rows_;
+  const cluster_config& config_;
+  const actors::set_rows rows_;
 };
 
-/// The POSTs, and the threads of a node that may change sets.
+/// The POSTs.
 class set_commands {
 public:
-  set_commands(const store_caller& caller, const cluster_config& config, std::filesystem::path retention_file)
-      : caller_{caller}, retention_{std::move(retention_file)},
-        editor_{set_rows_of(caller), config,
-                [caller](const std::string& name) { return users_of_sets(caller)[name].needs_all; }} {
-    upkeep_.add_chore(model::flow_ending::lifetime, [this] { erase_old_endings(editor_.rows()); });
-    upkeep_.add_chore(std::chrono::seconds{2}, [historian = pool_historian{caller}]() mutable { historian.keep_up(); });
-    add_subscriber_chores(config);
-  }
-
-  expected<void, std::string> start_radius(const radius_config& config,
-                                           std::shared_ptr<radius::rate_problems> problems) {
-    using namespace std::chrono_literals;
-    rate_problems_ = std::move(problems);
-    auto& sessions = sessions_.emplace(holders_, config, *rate_problems_, unix_now());
-    auto started = radius::server::start(
-        config, [&sessions](std::span<const radius::request> requests) { sessions.record(requests, unix_now()); });
-    if (!started)
-      return unexpected{started.error()};
-    radius_ = std::move(*started);
-    upkeep_.add_chore(config.interim_interval != 0s && config.interim_interval < 30s ? 1s : 30s,
-                      [&sessions] { sessions.expire(unix_passed()); });
-    return {};
-  }
-
-  [[nodiscard]] std::string radius_metrics() const {
-    exposition out{""};
-    for (std::uint8_t i = 0; const auto name : radius::server::outcome_names)
-      out.add(api::metric_families.radius_requests, {name}, radius_->count(radius::server::outcome{i++}));
-    return out.take();
-  }
+  set_commands(store_caller caller, const set_tools& tools)
+      : caller_{std::move(caller)}, claims_{tools.claims}, uploads_{tools.uploads} {}
 
   api_answer upload(const api_call& call) {
     constexpr std::uint64_t spare_bytes = 256 << 20;
@@ -272,11 +245,11 @@ public:
     auto all = members_of(body);
     const auto count = all.size();
     // To commit it takes as much again.
-    if (count > max_set_members || free_memory_bytes() < spare_bytes + all.bytes())
+    if (count > actors::max_set_members || free_memory_bytes() < spare_bytes + all.bytes())
       throw api_refusal{409, fmt::format("this node can't take more than these {} members; nothing was changed", count),
                         "too_large"};
     const auto id = body.contains("upload") ? text_in(body, "upload") : std::to_string(random_bits());
-    if (!uploads_.keep(id, std::move(all)))
+    if (!uploads_->keep(id, std::move(all)))
       throw api_refusal{429, "this node has too many uploads; try again in two minutes", "busy"};
     return {.body = fields::to_json(api::set_upload{id, count}), .is_routine = true};
   }
@@ -291,18 +264,18 @@ public:
           422, "there are no members, so this would empty the set; to mean that, pass --allow-empty (allow_empty)",
           "empty"};
     const api::set_change made{
-        .name = name, .members = count, .position = position_shown(holders_.load(name, std::move(all)))};
+        .name = name, .members = count, .position = position_shown(claims_->load(name, std::move(all)).at)};
     return {.body = fields::to_json(made), .subject = fmt::format("set {}, {} members", name, count)};
   }
 
   api_answer add(const api_call& call) {
     const auto body = read_body(call.body);
-    return commit(body, members_of(body), {});
+    return commit(body, {.added = members_of(body)});
   }
 
   api_answer remove(const api_call& call) {
     const auto body = read_body(call.body);
-    return commit(body, {}, members_of(body));
+    return commit(body, {.removed = members_of(body)});
   }
 
   api_answer change(const api_call& call) {
@@ -310,17 +283,17 @@ public:
     members::member_list added, removed;
     read_lines(added, body, "add");
     read_lines(removed, body, "remove");
-    return commit(body, added, removed);
+    return commit(body, {std::move(added), std::move(removed)});
   }
 
   api_answer erase(const api_call& call) {
     const auto name = checked_set_name(text_in(read_body(call.body), "name"));
-    if (const auto users = users_of_sets(caller_)[name].services; !users.empty())
+    if (const auto users = users_of_sets(caller_)[name]; !users.empty())
       throw api_refusal{409, "service " + users.front() + " names set " + name + "; change or delete the service first",
                         "in_use"};
-    const bool has_plan = read_plans(editor_.rows()).contains(name), was_there = editor_.erase(name);
+    const bool has_plan = actors::read_plans(claims_->rows()).contains(name), was_there = claims_->erase(name);
     if (has_plan)
-      write_plan(editor_.rows(), name, {});
+      actors::write_plan(claims_->rows(), name, {});
     if (!was_there && !has_plan)
       throw api_refusal{404, "there is no set '" + name + "'", "not_found"};
     return {.body = fields::to_json(api::deleted_set{name}), .subject = "set " + name};
@@ -333,45 +306,21 @@ public:
     if (!down || !up)
       throw api_refusal{422, down ? up.error() : down.error(), "invalid"};
     const members::rate_plan wanted{*down, *up};
-    write_plan(editor_.rows(), name, wanted);
-    const api::changed_set_plan made{name, editor_.rows().head_of(name).has_value(), plan_if_limited(wanted)};
+    actors::write_plan(claims_->rows(), name, wanted);
+    const api::changed_set_plan made{name, claims_->rows().head_of(name).has_value(), plan_if_limited(wanted)};
     return {.body = fields::to_json(made), .subject = "set " + name + ", " + plan_text(wanted)};
   }
 
-  api_answer end_flows(const api_call& call) { return order_ending_of_flows(editor_.rows(), call); }
+  api_answer end_flows(const api_call& call) { return order_ending_of_flows(claims_->rows(), call); }
   api_answer forward(const api_call& call) { return add_forward(caller_, call); }
   api_answer unforward(const api_call& call) { return remove_forward(caller_, call); }
 
 private:
-  void add_subscriber_chores(const cluster_config& config) {
-    using namespace std::chrono;
-    std::optional<days> history;
-    bool has_relay = false;
-    for (const auto& node : config.nodes) {
-      if (node.radius)
-        history = std::max(history.value_or(days{0}), days{node.radius->history_days});
-      has_relay |= std::ranges::any_of(node.attachments, [](const auto& each) { return !each.dhcp_servers.empty(); });
-    }
-    const auto retention_time = [this] {
-      return retention_.follow(floor<seconds>(cluster_clock::passed()), steady_clock::now());
-    };
-    upkeep_.add_chore(seconds{1}, retention_time);
-    upkeep_.add_chore(days{1}, [this, retention_time, kept = history.value_or(days{radius_config{}.history_days})] {
-      const auto now = retention_time();
-      forget_history(editor_.rows(), milliseconds{(now - kept).time_since_epoch()}.count());
-      forget_usage(editor_.rows(), floor<days>(now));
-    });
-    if (!has_relay)
-      return;
-    upkeep_.add_chore(seconds{1}, [this] { take_leases(holders_); });
-    upkeep_.add_chore(seconds{30}, [this] { expire_leases(holders_, unix_passed()); });
-  }
-
   /// Those of the request's upload, which is used up, and its own.
   members::member_list members_of(const set_json& body) {
     if (!body.contains("upload") && !body.contains("members"))
       throw api_refusal{400, "the body needs the string field 'members' or 'upload'", "invalid"};
-    auto out = body.contains("upload") ? uploads_.take(text_in(body, "upload")) : members::member_list{};
+    auto out = body.contains("upload") ? uploads_->take(text_in(body, "upload")) : members::member_list{};
     if (!out)
       throw api_refusal{410, "this node has no such upload: it has failed, expired or been committed; begin again",
                         "gone"};
@@ -379,30 +328,23 @@ private:
     return std::move(*out);
   }
 
-  api_answer commit(const set_json& body, const members::member_list& added, const members::member_list& removed) {
+  api_answer commit(const set_json& body, const actors::member_changes& changes) {
+    const auto& [added, removed] = changes;
     const auto name = checked_set_name(text_in(body, "name"));
     if (added.size() + removed.size() == 0)
       throw api_refusal{422, "there are no members to add or to remove", "empty"};
-    if (added.size() == 0 && !editor_.rows().head_of(name))
+    if (added.size() == 0 && !claims_->rows().head_of(name))
       throw api_refusal{404, "there is no set '" + name + "'", "not_found"};
     const api::set_change made{.name = name,
                                .added = added.size(),
                                .removed = removed.size(),
-                               .position = position_shown(editor_.change(name, added, removed))};
-    upkeep_.note_change(name);
+                               .position = position_shown(claims_->change(name, changes))};
     return {.body = fields::to_json(made), .subject = "set " + name, .is_routine = true};
   }
 
   const store_caller caller_;
-  retention_clock retention_;
-  set_editor editor_;
-  set_uploads uploads_;
-  holder_ledger holders_{editor_,
-                         {destination_lists(caller_), [this](const std::string& name) { upkeep_.note_change(name); }}};
-  std::shared_ptr<radius::rate_problems> rate_problems_;
-  std::optional<radius::session_book> sessions_;
-  set_upkeep upkeep_{editor_, uploads_};
-  std::unique_ptr<radius::server> radius_;
+  const std::shared_ptr<const actors::file_claims> claims_;
+  const std::shared_ptr<actors::set_uploads> uploads_;
 };
 
 /// Turns what the method throws into the API's answers. One that gives an api_answer has written the route's answer.
@@ -414,7 +356,7 @@ void serve_set_route(api_handlers& to, const api::route<Answer>& route, std::sha
         return std::invoke(method, *owner, call);
       else
         return {.body = fields::to_json<Answer>(std::invoke(method, *owner, call))};
-    } catch (const set_error& failure) {
+    } catch (const actors::set_error& failure) {
       throw refusal_of(failure);
     } catch (const refused_line& bad) {
       const auto error =
@@ -426,10 +368,14 @@ void serve_set_route(api_handlers& to, const api::route<Answer>& route, std::sha
 
 } // namespace
 
-set_rows set_rows_of(const store_caller& caller) {
+actors::set_rows set_rows_of(const store_caller& caller) {
   namespace messages = actors::store_messages;
   return {[caller](store::batch operations) {
-            return while_idle([&] { return caller.execute(std::move(operations), set_call_time); });
+            try {
+              return while_idle([&] { return caller.execute(std::move(operations), set_call_time); });
+            } catch (const api_refusal& forbidden) { // as by store nodes whose cluster file differs
+              throw actors::set_error{actors::set_error::kind::unavailable, forbidden.what()};
+            }
           },
           [caller](std::string prefix, std::string continuation) {
             messages::scan wanted{store::table::sets, std::move(prefix), std::move(continuation), 0, set_call_time};
@@ -437,11 +383,24 @@ set_rows set_rows_of(const store_caller& caller) {
           }};
 }
 
-expected<void, std::string> add_set_api(api_handlers& to, const store_caller& caller, const cluster_config& config,
-                                        const node_config& self, const own_rights& rights,
-                                        const std::filesystem::path& data_directory,
-                                        std::shared_ptr<radius::rate_problems> rate_problems) {
-  const auto queries = std::make_shared<const set_queries>(caller);
+set_tools make_set_tools(const store_caller& caller, const cluster_config& config) {
+  actors::claim_rules rules{config.subscribers.names,
+                            std::bind_front(&recent_set_uses::get, std::make_shared<recent_set_uses>(caller))};
+  for (const auto& node : config.nodes)
+    if (node.radius) {
+      rules.sets_of_gateways.insert_range(node.radius->sets);
+      rules.sets_of_gateways.insert(node.radius->default_set);
+    }
+  const auto needs_all = [uses = rules.uses](const std::string& name) { return uses()[name].needs_all; };
+  const auto rows = set_rows_of(caller);
+  const auto editor = std::make_shared<actors::set_editor>(rows, checks_of_edges(rows, config, needs_all));
+  return {editor, std::make_shared<actors::set_uploads>(),
+          std::make_shared<actors::file_claims>(editor, std::move(rules))};
+}
+
+void add_set_api(api_handlers& to, const store_caller& caller, const cluster_config& config, const own_rights& rights,
+                 const set_tools* tools) {
+  const auto queries = std::make_shared<const set_queries>(caller, config);
   serve_set_route(to, api::set_routes.list, queries, &set_queries::list);
   serve_set_route(to, api::set_routes.members, queries, &set_queries::members);
   serve_set_route(to, api::set_routes.find, queries, &set_queries::find);
@@ -450,12 +409,9 @@ expected<void, std::string> add_set_api(api_handlers& to, const store_caller& ca
   serve_set_route(to, api::nat_routes.list, queries, &set_queries::nats);
   serve_set_route(to, api::nat_routes.who, queries, &set_queries::port_users);
   serve_set_route(to, api::nat_routes.forwards, queries, &set_queries::forwards);
-  const auto commands =
-      self.has(role::store) || self.has(role::mano)
-          ? std::make_shared<set_commands>(caller, config, data_directory / (self.name + ".retention"))
-          : nullptr;
+  const auto commands = tools != nullptr ? std::make_shared<set_commands>(caller, *tools) : nullptr;
   const auto refuse = [rights](const api_call&) -> api_answer {
-    rights.require_writes({store::put_op{store::table::sets, set_keys::head(""), {}}});
+    rights.require_writes({store::put_op{store::table::sets, actors::set_keys::head(""), {}}});
     throw api_refusal{403, "only store and MANO nodes change sets and forwards, and end flows", "wrong_role"};
   };
   const auto serve_command = [&](const auto& route, api_answer (set_commands::*method)(const api_call&)) {
@@ -474,17 +430,15 @@ expected<void, std::string> add_set_api(api_handlers& to, const store_caller& ca
   serve_command(api::nat_routes.add_forward, &set_commands::forward);
   serve_command(api::nat_routes.remove_forward, &set_commands::unforward);
   serve_command(api::flow_routes.end, &set_commands::end_flows);
-  if (!self.radius || !commands)
-    return {};
-  to.text["/metrics"] = [others = to.text.at("/metrics"), commands] { return others() + commands->radius_metrics(); };
-  return commands->start_radius(*self.radius, std::move(rate_problems));
 }
 
 void add_edge_set_api(api_handlers& to, std::shared_ptr<const set_followers> followers) {
   to.serve(api::set_routes.at_edge, [followers = std::move(followers)](const api_call&) {
     api::sets_at_edge out{.sets = {}, .room_bytes = followers->room()};
-    for (const auto& [name, state] : followers->states())
-      out.sets[name] = {.position = state.at.transform(position_shown),
+    const auto states = followers->states();
+    const bool are_in_force = followers->await_names(std::chrono::milliseconds{500});
+    for (const auto& [name, state] : states)
+      out.sets[name] = {.position = are_in_force ? state.at.transform(position_shown) : std::nullopt,
                         .members = state.members,
                         .partial = state.is_partial,
                         .builds = state.builds,

@@ -1,10 +1,10 @@
 #include "node/backup/backup_directory.hpp"
 
+#include "actors/sets/set_head.hpp"
 #include "base/base64.hpp"
 #include "base/sha256.hpp"
 #include "node/backup/set_check.hpp"
 #include "node/process.hpp"
-#include "node/sets/set_head.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -87,12 +87,12 @@ TEST_CASE("a backup that lacks a row of a set is found out") {
                        to_base64(value)) +
            "\n";
   };
-  set_head head;
+  actors::set_head head;
   head.end.load = 1;
   head.members = 2;
-  head.base = {.id = 5, .rows = 2, .bytes = set_row_bytes + 9};
+  head.base = {.id = 5, .rows = 2, .bytes = actors::set_row_bytes + 9};
   head.index = {.id = 6, .rows = 1, .bytes = 18};
-  REQUIRE(decode_set_head(encode(head)) == head);
+  REQUIRE(actors::decode_set_head(encode(head)) == head);
   const bool is_whole = GENERATE(true, false);
   const scratch where;
   backup_manifest manifest;
@@ -102,8 +102,8 @@ TEST_CASE("a backup that lacks a row of a set is found out") {
   REQUIRE(add(*writer, 0,
               R"({"slot":0,"revision":7,"epoch":1,"index":9,"leases":0,"entries":4})"
               "\n" +
-                  row(set_keys::head("kids"), encode(head)) + row(set_keys::data(5, 0), "a") +
-                  row(set_keys::data(is_whole ? 5 : 7, 1), "b") + row(set_keys::data(6, 0), "c")));
+                  row(actors::set_keys::head("kids"), encode(head)) + row(actors::set_keys::data(5, 0), "a") +
+                  row(actors::set_keys::data(is_whole ? 5 : 7, 1), "b") + row(actors::set_keys::data(6, 0), "c")));
   REQUIRE(writer->finish());
   CHECK(set_fault_in(where.backup()) == (is_whole ? "" : "it lacks rows of the set kids"));
 }

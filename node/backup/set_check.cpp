@@ -1,8 +1,8 @@
 #include "node/backup/set_check.hpp"
 
+#include "actors/sets/set_head.hpp"
 #include "base/base64.hpp"
 #include "node/backup/backup_directory.hpp"
-#include "node/sets/set_head.hpp"
 
 #include <map>
 #include <set>
@@ -19,8 +19,8 @@ std::string set_fault_in(const std::string& directory) {
     if (row.table != "sets")
       return true;
     const auto& key = *keys.insert(from_base64(row.key).value_or("")).first;
-    if (key.starts_with(set_keys::all_heads))
-      heads[key.substr(set_keys::all_heads.size())] = from_base64(row.value).value_or("");
+    if (key.starts_with(actors::set_keys::all_heads))
+      heads[key.substr(actors::set_keys::all_heads.size())] = from_base64(row.value).value_or("");
     return true;
   };
   const auto ignore = [](const backup_lease&) { return true; };
@@ -28,9 +28,9 @@ std::string set_fault_in(const std::string& directory) {
     if (const auto read = backup->read(slot, ignore, take); !read)
       return read.error();
   for (const auto& [name, value] : heads)
-    for (const auto& extent : decode_set_head(value).value_or(set_head{}).extents())
+    for (const auto& extent : actors::decode_set_head(value).value_or(actors::set_head{}).extents())
       for (std::uint64_t row = 0; row < extent.rows; ++row)
-        if (!keys.contains(set_keys::data(extent.id, row)))
+        if (!keys.contains(actors::set_keys::data(extent.id, row)))
           return "it lacks rows of the set " + name;
   return {};
 }

@@ -5,6 +5,7 @@
 // port or prefix clashes, every number is inside its documented range (docs/configuration-keys.md). Code that reads one
 // checks nothing again. Immutable after loading, so free to share between threads.
 
+#include "actors/members/name_rule.hpp"
 #include "actors/model/model.hpp"
 #include "base/expected.hpp"
 #include "base/net.hpp"
@@ -394,6 +395,14 @@ struct lisp_config {
   std::vector<lisp_site_config> sites;
 };
 
+struct subscriber_settings {
+  members::name_rule names{};
+  /// In which days and months of usage are cut: a name of the IANA database.
+  std::string time_zone = "UTC";
+  /// Those that subscribers' records may name.
+  std::vector<std::string> sites{};
+};
+
 struct cluster_config {
   std::string name;
   /// Control and store traffic; every node's control address is in it.
@@ -416,6 +425,7 @@ struct cluster_config {
   std::vector<model::service> services;
   /// Sets that services may name before they have members.
   std::vector<std::string> sets;
+  subscriber_settings subscribers;
   /// The file it was read from, by the name diagnostics carry, and per service the line of each of its matches there.
   std::string file;
   std::vector<std::vector<std::uint32_t>> match_lines;

@@ -571,6 +571,17 @@ syntax<cpu_set> cpu_list() {
       }};
 }
 
+syntax<subscriber_settings> subscriber_keys() {
+  using self = subscriber_settings;
+  return mapping<self>(
+      "subscribers", "",
+      {{"case_sensitive_names", &self::names,
+        member<members::name_rule>(&members::name_rule::is_case_sensitive, boolean()),
+        "Whether `Dave` and `dave` are two subscribers. After a change, load the records and the sets of names again."},
+       {"time_zone", &self::time_zone, text(), "In which days and months of usage begin, such as `Europe/Berlin`."},
+       {"sites", &self::sites, list_of(text()), "The sites that subscribers' records may name."}});
+}
+
 syntax<radius_config> radius_keys() {
   using self = radius_config;
   const auto attribute = choice<std::uint8_t>({{"User-Name", 1},
@@ -740,6 +751,8 @@ const syntax<cluster_config>& cluster_keys() {
           {"instances", &self::instances, list_of(instance_keys()), "VNF instances at fixed edges."},
           services_key(),
           sets_key(),
+          {"subscribers", &self::subscribers, subscriber_keys(),
+           "Names, days and sites of [subscribers](subscribers.md)."},
       });
   return all;
 }

@@ -25,6 +25,7 @@
 #include "node/daemon/mano_role.hpp"
 #include "node/daemon/start_checks.hpp"
 #include "node/daemon/store_role.hpp"
+#include "node/daemon/subscriber_role.hpp"
 #include "node/daemon/version_keeper.hpp"
 #include "node/http/http_api.hpp"
 #include "node/telemetry/rate_sampler.hpp"
@@ -111,6 +112,7 @@ struct daemon::parts {
   std::optional<store_role> storage;
   std::optional<lisp_role> map_server;
   std::optional<mano_role> mano;
+  std::optional<subscriber_role> subscribers;
   std::shared_ptr<const runtime::tls_context> certificate;
   caf::actor top;
   /// Names of actors that are in the tree and may not run yet.
@@ -192,6 +194,9 @@ expected<void, std::string> daemon::parts::start() {
       return filtered;
   if (edge)
     edge->open_sets(*system);
+  if (self.has(role::store) || self.has(role::mano))
+    if (auto opened = subscribers.emplace(context, *system).open(); !opened)
+      return opened;
   start_actors();
   rates = std::make_unique<rate_sampler>([this] {
     system_options->observatory().sample();
@@ -258,17 +263,12 @@ expected<void, std::string> daemon::parts::start_api(std::optional<tcp_access> o
   sources.refused = context.refused;
   if (over_tcp)
     over_tcp->refused = context.refused;
-  const auto rate_problems = std::make_shared<radius::rate_problems>();
-  sources.unusable_rates = [rate_problems] { return rate_problems->summary(); };
   const drain_guard drains{{*system, context.transport}, config, self, [this] { return health->reports(); }};
   const own_rights rights{context.rights, self.name};
   auto handlers = make_api(*system, context.transport, std::move(sources), slot_count(), config.flow.key, rights);
   add_catalogue_api(handlers, *system, context.transport, config);
   add_instance_api(handlers, *system, context.transport, config, drains);
-  if (auto added = add_set_api(handlers, {*system, context.transport}, config, self, rights, context.options.data_dir,
-                               rate_problems);
-      !added)
-    return added;
+  add_set_api(handlers, {*system, context.transport}, config, rights, subscribers ? &subscribers->tools() : nullptr);
   if (edge) {
     edge->add_api(handlers);
     add_packet_api(handlers, *system, config, self, context.directory);
@@ -318,6 +318,8 @@ child_list daemon::parts::role_supervisors() {
     out.push_back(supervised("role/lisp", {}, map_server->children()));
   if (mano)
     out.push_back(supervised("role/mano", {}, mano->children()));
+  if (subscribers)
+    out.push_back(supervised("role/subscribers", {}, subscribers->children()));
   const auto watches = [this](caf::local_actor& parent) {
     return parent.spawn<store_watches>(context.client(), slot_count());
   };

@@ -3,9 +3,22 @@
 #include "base/log.hpp"
 #include "dataplane/offload/tc/tc_offload.hpp"
 #include "node/openflow/switch_link.hpp"
-#include "node/subscribers/edge_subscribers.hpp"
 
 namespace glocal::node {
+
+std::map<model::tenant_id, std::vector<ip_prefix>> subscriber_prefixes(const node_config& edge) {
+  std::map<model::tenant_id, std::vector<ip_prefix>> out;
+  for (const auto& attachment : edge.attachments) {
+    if (attachment.is_border())
+      continue;
+    auto& all = out[attachment.tenant];
+    all.append_range(attachment.prefixes);
+    all.append_range(attachment.roaming);
+    if (attachment.bgp)
+      all.append_range(std::array{parse_prefix("0.0.0.0/0").value(), parse_prefix("::/0").value()});
+  }
+  return out;
+}
 
 expected<void, std::string> edge_offload::open(const node_context& node, const std::set<std::string>& devices,
                                                std::shared_ptr<const runtime::tls_context> certificate) {

@@ -17,6 +17,9 @@ namespace glocal::node {
 
 class switch_link;
 
+/// By tenant, what may be behind the edge's attachments other than borders.
+[[nodiscard]] std::map<model::tenant_id, std::vector<ip_prefix>> subscriber_prefixes(const node_config& edge);
+
 class edge_offload {
 public:
   /// @param devices all that the edge's ports have, in the data plane's words. @param certificate the node's, or null.

@@ -3,6 +3,9 @@
 #include "actors/edge/agent/secret_keeper.hpp"
 #include "actors/edge/records/flow_exporter.hpp"
 #include "actors/edge/xtr/xtr_actor.hpp"
+#include "actors/sets/chore_actor.hpp"
+#include "actors/subscribers/edge_usage.hpp"
+#include "actors/subscribers/subscriber_tracker.hpp"
 #include "base/hash.hpp"
 #include "base/log.hpp"
 #include "base/os/state_file.hpp"
@@ -24,7 +27,6 @@
 #include "node/drivers/host_filter.hpp"
 #include "node/drivers/kernel_links.hpp"
 #include "node/drivers/vnf_drivers.hpp"
-#include "node/subscribers/edge_subscribers.hpp"
 #include "store/api/own_lease.hpp"
 
 #include <cerrno>
@@ -57,6 +59,28 @@ dataplane::lcore_config lcore_config_of(const cluster_config& config, const node
   out.tables.file = flow_file_of(config, ports, run_dir / (self.name + ".flows"));
   out.ports_fingerprint = fingerprint_of(ports);
   return out;
+}
+
+runtime::child_spec tracker_child(const node_context& node, const std::shared_ptr<actors::edge_sets>& sets,
+                                  const std::shared_ptr<actors::edge_meters>& meters) {
+  const auto tell = [directory = node.directory,
+                     name = actors::edge_names::switch_agent(node.self.name)](dataplane::set_meters order) {
+    if (const auto agent = directory->find(name))
+      caf::anon_send(agent, std::move(order));
+  };
+  return named_child(actors::subscriber_tracker::name_at(node.self.name),
+                     [&node, sets, meters, tell](caf::local_actor& edge) {
+                       return edge.spawn<actors::subscriber_tracker>(
+                           node.self.name, sets, meters, node.directory->find(actors::store_cache_name), tell);
+                     });
+}
+
+runtime::child_spec usage_child(const node_context& node, const std::shared_ptr<actors::edge_usage>& usage) {
+  const auto name = "edge/" + node.self.name + "/usage";
+  return named_child(name, [&node, name, usage](caf::local_actor& edge) {
+    const auto write = [usage, rows = set_rows_of({edge.home_system(), node.transport})] { usage->write(rows); };
+    return edge.spawn<actors::chore_actor>(name, std::vector<actors::chore>{{"usage", std::chrono::seconds{2}, write}});
+  });
 }
 
 runtime::child_spec exporter_child(const node_context& node, const std::shared_ptr<actors::edge_sets>& sets) {
@@ -218,9 +242,10 @@ expected<void, std::string> edge_role::open(std::shared_ptr<realtime_threads> re
                           : "the lcore's thread could not be started: out of file descriptors or threads"};
   lcores_ = std::move(*running);
   if (offload_.meters().size() > 1) {
-    subscribers_ =
-        std::make_shared<edge_subscribers>(self, offload_.meters(), node_.options.data_dir / (self.name + ".meters"));
-    (void)lcores_->submit(subscribers_->order()); // before any port is open
+    meters_ = std::make_shared<actors::edge_meters>(subscriber_prefixes(self), offload_.meters(),
+                                                    node_.config.subscribers.names);
+    usage_ = std::make_shared<actors::edge_usage>(self.name, meters_, node_.options.data_dir / (self.name + ".meters"));
+    (void)lcores_->submit(meters_->with_book(std::mem_fn(&actors::meter_book::order))); // before any port is open
   }
   if (lcores_->has_mappings())
     routers_->note_warm_start();
@@ -240,16 +265,10 @@ expected<void, std::string> edge_role::protect_host() {
 }
 
 void edge_role::open_sets(caf::actor_system& system) {
+  kept_->sets->names = node_.config.subscribers.names;
   kept_->sets->keeps_former_labels = !node_.config.flow_records.collectors.empty();
   sets_ = std::make_shared<set_followers>(set_rows_of({system, node_.transport}), kept_->sets, node_.config, node_.self,
                                           node_.options.data_dir / (node_.self.name + ".sets"));
-  if (subscribers_)
-    subscribers_->start(kept_->sets, set_rows_of({system, node_.transport}),
-                        [actors = node_.directory,
-                         name = actors::edge_names::switch_agent(node_.self.name)](dataplane::set_meters order) {
-                          if (const auto agent = actors->find(name))
-                            caf::anon_send(agent, std::move(order));
-                        });
 }
 
 void edge_role::close() {
@@ -262,8 +281,8 @@ void edge_role::close() {
   lcores_.reset();
   if (stops_instances_)
     offload_.end_entries();
-  if (const auto subscribers = std::exchange(subscribers_, nullptr))
-    subscribers->close();
+  if (const auto usage = std::exchange(usage_, nullptr))
+    usage->close();
   if (drivers_ && stops_instances_)
     if (const auto stopped = drivers_->stop_all(); !stopped)
       spdlog::error("some VNF instances could not be stopped: {}", stopped.error());
@@ -305,9 +324,12 @@ child_list edge_role::children() {
     all.push_back(named_child(actors::edge_names::xtr(node_.self.name),
                               [this](caf::local_actor& edge) { return start_xtr(edge); }));
     all.push_back(named_child(set_watcher::name_at(node_.self.name), [this](caf::local_actor& edge) {
-      return edge.spawn<set_watcher>(node_.self.name, lease(), std::weak_ptr{sets_}, subscribers_, node_.client(),
+      return edge.spawn<set_watcher>(node_.self.name, lease(), std::weak_ptr{sets_}, node_.client(),
                                      node_.directory->find(actors::store_cache_name));
     }));
+    all.push_back(tracker_child(node_, kept_->sets, meters_));
+    if (usage_)
+      all.push_back(usage_child(node_, usage_));
     all.push_back(named_child(actors::edge_names::ending_watcher(node_.self.name), [this](caf::local_actor& edge) {
       return edge.spawn<ending_watcher>(node_.self.name, node_.config.flow.key, node_.client(), node_.directory);
     }));
@@ -383,7 +405,7 @@ void edge_role::add_api(api_handlers& to) const {
   add_router_api(to, node_.self, routers_);
   add_nat_report(to, node_.self.name, drivers_);
   add_edge_set_api(to, sets_);
-  add_edge_subscriber_api(to, subscribers_);
+  add_edge_subscriber_api(to, meters_);
 }
 
 void edge_role::add_trace(packet_trace_sources& to) const {

@@ -18,11 +18,15 @@
 
 #include <optional>
 
+namespace glocal::actors {
+class edge_meters;
+class edge_usage;
+} // namespace glocal::actors
+
 namespace glocal::node {
 
 struct api_handlers;
 class edge_routers;
-class edge_subscribers;
 class host_filter;
 class set_followers;
 class vnf_drivers;
@@ -47,7 +51,7 @@ public:
   /// Keeps the traffic of the edge's interfaces from the machine's kernel, from now on and also after close().
   /// REQUIRES: take_over() succeeded, and the machine has the node's control address. @error for the operator.
   [[nodiscard]] expected<void, std::string> protect_host();
-  /// Prepares to read sets, and to meter their subscribers. REQUIRES: open() succeeded, and the node has its transport.
+  /// Prepares to read sets. REQUIRES: open() succeeded, and the node has its transport.
   void open_sets(caf::actor_system& system);
   /// The xTR uses the Map-Server's port. Without one it opens its own when it first needs it.
   void share_lisp_port(const lisp::split_port& port) { lisp_port_ = port; }
@@ -83,7 +87,8 @@ private:
   /// Its threads call the store client, so close() ends them while the actor system is there.
   std::shared_ptr<set_followers> sets_;
   /// The same. Null if the edge has only borders.
-  std::shared_ptr<edge_subscribers> subscribers_;
+  std::shared_ptr<actors::edge_meters> meters_;
+  std::shared_ptr<actors::edge_usage> usage_;
   bool stops_instances_ = true;
   std::optional<edge_memory> kept_;
   edge_offload offload_;

@@ -1,9 +1,9 @@
 #include "node/daemon/router_actor.hpp"
 
 #include "actors/edge/shared/messages.hpp"
+#include "actors/subscribers/lease_book.hpp"
 #include "base/cluster_clock.hpp"
 #include "base/log.hpp"
-#include "node/subscribers/lease_book.hpp"
 #include "runtime/actor/atoms.hpp"
 
 #include <ranges>
@@ -68,13 +68,13 @@ void router_actor::publish_delegations() {
 void router_actor::note_leases() {
   constexpr std::size_t most_unwritten = 1 << 18;
   // A lease is read up to a step late, and the flows that its client has begun meanwhile are not the former holder's.
-  constexpr unix_ms most_late_ms = 200;
-  const auto at = unix_now() - most_late_ms;
+  constexpr actors::unix_ms most_late_ms = 200;
+  const auto at = actors::unix_now() - most_late_ms;
   for (const auto& router : routers_->all())
     for (auto& follower : router->followers())
       for (const auto& [address, label, lifetime] : follower.take_leases()) {
         const auto until = lifetime ? at + std::chrono::milliseconds{*lifetime}.count() : 0;
-        auto row = seen_lease{router->plan().tenant, to_string(address), label, at, until}.row();
+        auto row = actors::seen_lease{router->plan().tenant, to_string(address), label, at, until}.row();
         if (leases_.size() < most_unwritten || leases_.contains(row.key))
           leases_[row.key] = std::move(row.value);
       }

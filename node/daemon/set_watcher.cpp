@@ -11,18 +11,14 @@
 namespace glocal::node {
 
 set_watcher::set_watcher(caf::actor_config& config, std::string node, store::lease_id lease,
-                         std::weak_ptr<set_followers> followers, std::shared_ptr<edge_subscribers> subscribers,
-                         caf::actor store_client, caf::actor cache)
+                         std::weak_ptr<set_followers> followers, caf::actor store_client, caf::actor cache)
     : runtime::observed_actor{config, actors::set_watcher_state::kind, name_at(node)}, node_{std::move(node)},
-      lease_{lease}, followers_{std::move(followers)}, subscribers_{std::move(subscribers)},
-      store_{*this, std::move(store_client)}, state_{*this, std::move(cache)} {}
+      lease_{lease}, followers_{std::move(followers)}, store_{*this, std::move(store_client)},
+      state_{*this, std::move(cache)} {}
 
 caf::behavior set_watcher::make_behavior() {
-  state_.subscribe(actors::topic::prefix(store::table::sets, std::string{set_keys::all_heads}),
+  state_.subscribe(actors::topic::prefix(store::table::sets, std::string{actors::set_keys::all_heads}),
                    [this](const store::watch_event& event) { follow(event); });
-  if (subscribers_)
-    state_.subscribe(actors::topic::prefix(store::table::sets, std::string{model::subscriber_keys::all_plans}),
-                     [this](const store::watch_event& event) { follow_plan(event); });
   publish_room();
   return caf::message_handler{[this](runtime::tick_atom) { publish_room(); }}
       .or_else(store_.handler())
@@ -36,25 +32,16 @@ void set_watcher::follow(const store::watch_event& event) {
     followers->list(names_);
   if (!followers || (event.what != put && event.what != erase))
     return;
-  const auto name = event.entry.key.substr(set_keys::all_heads.size());
+  const auto name = event.entry.key.substr(actors::set_keys::all_heads.size());
   // The name becomes that of a file, and any row can be written through the store's own API.
   if (!is_name(name.substr(model::own_sets::is_one(name) ? 1 : 0)) ||
-      (!names_.contains(name) && names_.size() >= 2 * max_sets))
+      (!names_.contains(name) && names_.size() >= 2 * actors::max_sets))
     return note_error("table sets: ignoring key " + event.entry.key);
   if (event.what == put)
     names_.insert(name);
   else
     names_.erase(name);
   followers->offer(name, event.what == put ? std::optional{event.entry.value} : std::nullopt);
-}
-
-void set_watcher::follow_plan(const store::watch_event& event) {
-  using enum store::watch_event::kind;
-  if (event.what == put || event.what == erase)
-    follow_plan_row(plans_, event.entry.key, event.what == put ? std::string_view{event.entry.value} : "");
-  has_all_plans_ |= event.what == live;
-  if (has_all_plans_)
-    subscribers_->use(plans_);
 }
 
 void set_watcher::publish_room() {
@@ -75,10 +62,8 @@ void set_watcher::publish_room() {
 }
 
 runtime::state_entries set_watcher::state_summary() const {
-  runtime::state_list lost, missing, overfull;
+  runtime::state_list lost, missing;
   std::map<std::string, std::string> failing;
-  if (subscribers_ && subscribers_->has_too_many())
-    overfull.push_back(node_);
   if (const auto followers = followers_.lock()) {
     for (const auto& [name, state] : followers->states())
       if (state.is_lost)
@@ -89,10 +74,10 @@ runtime::state_entries set_watcher::state_summary() const {
       if (!names_.contains(name))
         missing.push_back(name);
   }
-  return runtime::entries_of(actors::set_watcher_state{
-      .sets = names_.size(),
-      .room_bytes = room_.value_or(0),
-      .problems = {.lost_sets = lost, .missing_sets = missing, .out_of_meters = overfull, .failing_sets = failing}});
+  return runtime::entries_of(
+      actors::set_watcher_state{.sets = names_.size(),
+                                .room_bytes = room_.value_or(0),
+                                .problems = {.lost_sets = lost, .missing_sets = missing, .failing_sets = failing}});
 }
 
 } // namespace glocal::node

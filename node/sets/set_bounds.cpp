@@ -17,7 +17,7 @@ std::uint64_t mebibytes(std::uint64_t bytes) noexcept {
 }
 
 /// Of the edges that have published it.
-std::vector<std::pair<const node_config*, std::uint64_t>> rooms_of_edges(const set_rows& rows,
+std::vector<std::pair<const node_config*, std::uint64_t>> rooms_of_edges(const actors::set_rows& rows,
                                                                          const cluster_config& config) {
   const auto edges = config.nodes_with(role::edge);
   std::vector<std::pair<const node_config*, std::uint64_t>> out;
@@ -42,11 +42,13 @@ std::uint64_t memory_for(const members::member_list& members) noexcept {
   // families, has a second rule, and is copied within the trees.
   constexpr std::uint64_t of_v4 = 120, of_v6 = 220, of_match = 800;
   const auto v4 = members.v4_addresses();
-  return v4 * of_v4 + (members.size() - v4 - members.matches()) * of_v6 + members.matches() * of_match +
-         members.bytes() * 3 / 2;
+  return v4 * of_v4 + (members.size() - v4 - members.matches() - members.names()) * of_v6 +
+         members.matches() * of_match + members.bytes() * 3 / 2;
 }
 
-void require_room(const set_rows& rows, const cluster_config& config, const members::member_list& more,
+namespace {
+
+void require_room(const actors::set_rows& rows, const cluster_config& config, const members::member_list& more,
                   const std::function<bool()>& needs_all) {
   for (const auto& [edge, room] : rooms_of_edges(rows, config)) {
     auto needed = memory_for(more);
@@ -58,8 +60,8 @@ void require_room(const set_rows& rows, const cluster_config& config, const memb
       needed = needed / more.size() * taken;
     }
     if (needed > room)
-      throw set_error{
-          set_error::kind::too_large,
+      throw actors::set_error{
+          actors::set_error::kind::too_large,
           fmt::format("edge {} would need {} MiB for these members, and has {} MiB left for sets; nothing was changed",
                       edge->name, mebibytes(needed), room >> 20)};
   }
@@ -71,13 +73,25 @@ void require_classifiable(const cluster_config& config, const members::member_li
   if (config.flow.key == dataplane::flow_projection::three_tuple)
     matches_in(all)([](const dataplane::rule_match& match, bool) {
       if (match.is_finer_than_three_tuple())
-        throw set_error{set_error::kind::invalid,
-                        "members can't match ports or ICMP types where flows are 3-tuples; nothing was changed"};
+        throw actors::set_error{
+            actors::set_error::kind::invalid,
+            "members can't match ports or ICMP types where flows are 3-tuples; nothing was changed"};
     });
   if (const auto built = dataplane::member_table::make(matches_in(all)); !built)
-    throw set_error{set_error::kind::too_large,
-                    "an edge's classifier can't hold the set: " + std::string{to_string(built.error().what)} +
-                        "; nothing was changed"};
+    throw actors::set_error{actors::set_error::kind::too_large,
+                            "an edge's classifier can't hold the set: " + std::string{to_string(built.error().what)} +
+                                "; nothing was changed"};
+}
+
+} // namespace
+
+actors::set_editor::checks checks_of_edges(actors::set_rows rows, const cluster_config& config,
+                                           std::function<bool(const std::string&)> needs_all) {
+  return {
+      [rows = std::move(rows), &config, needs_all = std::move(needs_all)](const std::string& name, const auto& more) {
+        require_room(rows, config, more, [&] { return needs_all(name); });
+      },
+      [&config](const auto& all) { require_classifiable(config, all); }};
 }
 
 std::function<void(const std::function<void(const dataplane::rule_match&, bool)>&)>

@@ -21,7 +21,7 @@ constexpr std::string_view loss_of_copy =
 
 struct copy_header {
   std::uint64_t format = copy_format, scope = 0;
-  set_position at;
+  actors::set_position at;
 };
 
 void write_block(std::ostream& to, std::string_view block, std::uint64_t& hash) {
@@ -52,7 +52,7 @@ std::optional<copy_header> read_header(std::istream& from, std::uint64_t& hash) 
 
 } // namespace
 
-bool write_set_copy(const std::filesystem::path& file, std::uint64_t scope, const set_position& at,
+bool write_set_copy(const std::filesystem::path& file, std::uint64_t scope, const actors::set_position& at,
                     const members::member_list& members) {
   return !create_durable_directories(file.parent_path()) && !replace_file(file, [&](std::ostream& out) {
     std::uint64_t hash = 0;
@@ -69,7 +69,7 @@ bool write_set_copy(const std::filesystem::path& file, std::uint64_t scope, cons
   });
 }
 
-std::optional<set_position> position_of_copy(const std::filesystem::path& file) {
+std::optional<actors::set_position> position_of_copy(const std::filesystem::path& file) {
   std::optional<copy_header> header;
   const bool is_whole = read_state_stream(file, loss_of_copy, [&](std::istream& in) {
     std::uint64_t hash = 0;

@@ -6,22 +6,22 @@
 // has the format, the scope's fingerprint and the position; the others have records; the last is empty.
 
 #include "actors/members/member_list.hpp"
-#include "node/sets/set_head.hpp"
+#include "actors/sets/set_head.hpp"
 
 #include <filesystem>
 
 namespace glocal::node {
 
 struct set_copy {
-  set_position at;
+  actors::set_position at;
   members::member_list members;
 };
 
 /// Replaces the file in one step. False when it can't be written.
-[[nodiscard]] bool write_set_copy(const std::filesystem::path& file, std::uint64_t scope, const set_position& at,
-                                  const members::member_list& members);
+[[nodiscard]] bool write_set_copy(const std::filesystem::path& file, std::uint64_t scope,
+                                  const actors::set_position& at, const members::member_list& members);
 /// Of whatever scope. Reads only the first block.
-[[nodiscard]] std::optional<set_position> position_of_copy(const std::filesystem::path& file);
+[[nodiscard]] std::optional<actors::set_position> position_of_copy(const std::filesystem::path& file);
 [[nodiscard]] std::optional<set_copy> read_set_copy(const std::filesystem::path& file, std::uint64_t scope);
 
 } // namespace glocal::node

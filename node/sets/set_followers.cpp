@@ -1,13 +1,14 @@
 #include "node/sets/set_followers.hpp"
 
+#include "actors/model/subscriber_keys.hpp"
 #include "base/log.hpp"
 #include "base/memory.hpp"
 #include "base/os/thread_watch.hpp"
 
 namespace glocal::node {
 
-set_followers::set_followers(set_rows rows, std::shared_ptr<actors::edge_sets> sets, const cluster_config& config,
-                             const node_config& self, std::filesystem::path directory)
+set_followers::set_followers(actors::set_rows rows, std::shared_ptr<actors::edge_sets> sets,
+                             const cluster_config& config, const node_config& self, std::filesystem::path directory)
     : rows_{std::move(rows)}, sets_{std::move(sets)}, own_scope_{config, self},
       limit_bytes_{std::uint64_t{self.set_memory_mib} << 20}, directory_{std::move(directory)} {
   sets_->await_list();
@@ -97,12 +98,14 @@ set_followers::next_step set_followers::step(const std::string& name, set_replic
     its.state = replica.state();
     its.state.problem = std::move(problem);
   };
-  const auto head = row ? decode_set_head(*row) : std::nullopt;
+  const auto head = row ? actors::decode_set_head(*row) : std::nullopt;
   if (row && !head)
     return fail("its head in the store is malformed", 1s);
   try {
-    const auto& scope = uses->contains(name) && uses->at(name).needs_all ? set_scope{} : own_scope_;
-    if (uses->contains(name) && replica.outlives_store(head ? &*head : nullptr, scope, stop)) {
+    const auto& scope = sets_->needs_all(name) ? set_scope{} : own_scope_;
+    // The holders and the records say which addresses the names in those sets have.
+    const bool is_used = model::own_sets::is_one(name) ? !uses->empty() : uses->contains(name);
+    if (is_used && replica.outlives_store(head ? &*head : nullptr, scope, stop)) {
       tell_state();
       note_problem("the store has lost it, or its latest changes; restore a backup, load it again, or run "
                    "'glocal store accept'");
@@ -115,8 +118,8 @@ set_followers::next_step set_followers::step(const std::string& name, set_replic
     replica.follow(*head, scope, stop);
     tell_state();
     return {replica.keep_copy(*head)};
-  } catch (const set_error& failure) {
-    return fail(failure.what(), failure.why == set_error::kind::too_large ? 30s : 1s);
+  } catch (const actors::set_error& failure) {
+    return fail(failure.what(), failure.why == actors::set_error::kind::too_large ? 30s : 1s);
   } catch (const std::exception& failure) {
     return fail(failure.what(), 30s);
   }
@@ -129,6 +132,10 @@ std::map<std::string, replica_state> set_followers::states() const {
     if (its.head || its.state.is_lost)
       out.emplace(name, its.state);
   return out;
+}
+
+bool set_followers::await_names(std::chrono::milliseconds longest) const {
+  return sets_->await_names(longest);
 }
 
 std::vector<std::string> set_followers::missing() const {

@@ -19,7 +19,7 @@ namespace glocal::node {
 class set_followers {
 public:
   /// From now on `sets` are unread until list(). @param directory for the edge's own copies.
-  set_followers(set_rows rows, std::shared_ptr<actors::edge_sets> sets, const cluster_config& config,
+  set_followers(actors::set_rows rows, std::shared_ptr<actors::edge_sets> sets, const cluster_config& config,
                 const node_config& self, std::filesystem::path directory);
   /// Waits for the threads, which give up a build and finish a call of the store.
   ~set_followers();
@@ -34,6 +34,7 @@ public:
   [[nodiscard]] std::map<std::string, replica_state> states() const;
   /// As of edge_sets.
   [[nodiscard]] std::vector<std::string> missing() const;
+  [[nodiscard]] bool await_names(std::chrono::milliseconds longest) const;
   /// Bytes that the edge has left for sets.
   [[nodiscard]] std::uint64_t room() const;
 
@@ -60,7 +61,7 @@ private:
   next_step step(const std::string& name, set_replica& replica, const std::optional<std::string>& row, follower& its,
                  const std::stop_token& stop);
 
-  const set_rows rows_;
+  const actors::set_rows rows_;
   const std::shared_ptr<actors::edge_sets> sets_;
   const set_scope own_scope_;
   const std::uint64_t limit_bytes_;

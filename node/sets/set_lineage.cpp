@@ -1,9 +1,9 @@
 #include "node/sets/set_lineage.hpp"
 
+#include "actors/sets/set_reading.hpp"
 #include "base/log.hpp"
 #include "base/os/state_file.hpp"
 #include "node/sets/set_copy.hpp"
-#include "node/sets/set_reading.hpp"
 
 #include <algorithm>
 #include <istream>
@@ -21,7 +21,7 @@ set_lineage::set_lineage(const std::filesystem::path& copy)
     former_loads_.clear();
 }
 
-void set_lineage::advance(const set_position& to) {
+void set_lineage::advance(const actors::set_position& to) {
   constexpr std::size_t most_loads = 1000;
   is_lost_ = false;
   if (at_ == to)
@@ -49,17 +49,17 @@ void set_lineage::forget() {
   std::filesystem::remove(loads_file_, ignored);
 }
 
-bool set_lineage::leads_to(const set_rows& rows, const set_head& head) const {
-  auto from = at_.value_or(set_position{});
+bool set_lineage::leads_to(const actors::set_rows& rows, const actors::set_head& head) const {
+  auto from = at_.value_or(actors::set_position{});
   if (head.end.load != from.load)
     return head.end.load % 2 == 1 && std::ranges::count(former_loads_, head.end.load) == 0;
   if (!head.continues(from)) // the log may have been compacted since
     return head.end.offset > from.offset && !is_lost_;
-  from.advance(read_log(rows, head, from.offset));
+  from.advance(actors::read_log(rows, head, from.offset));
   return from == head.end;
 }
 
-bool set_lineage::is_lost(const set_rows& rows, const set_head* head) {
+bool set_lineage::is_lost(const actors::set_rows& rows, const actors::set_head* head) {
   if (!at_ || (head != nullptr && leads_to(rows, *head)))
     return false;
   const auto mark =

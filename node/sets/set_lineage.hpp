@@ -7,7 +7,7 @@
 // Threading: one thread.
 
 #include "actors/model/acceptance.hpp"
-#include "node/sets/set_rows.hpp"
+#include "actors/sets/set_rows.hpp"
 
 #include <filesystem>
 
@@ -18,17 +18,17 @@ public:
   /// Begins where the edge's copy is. The former loads are kept in a file beside it.
   explicit set_lineage(const std::filesystem::path& copy);
 
-  void advance(const set_position& to);
+  void advance(const actors::set_position& to);
   void forget();
 
   /// @param head null: the store has none. Blocks, and throws set_error.
-  [[nodiscard]] bool is_lost(const set_rows& rows, const set_head* head);
+  [[nodiscard]] bool is_lost(const actors::set_rows& rows, const actors::set_head* head);
 
 private:
-  [[nodiscard]] bool leads_to(const set_rows& rows, const set_head& head) const;
+  [[nodiscard]] bool leads_to(const actors::set_rows& rows, const actors::set_head& head) const;
 
   std::filesystem::path loads_file_;
-  std::optional<set_position> at_;
+  std::optional<actors::set_position> at_;
   /// When it came there.
   model::acceptance::time_point since_;
   std::vector<std::uint64_t> former_loads_;

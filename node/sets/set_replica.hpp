@@ -15,7 +15,7 @@ namespace glocal::node {
 
 struct replica_state {
   /// Of what is in force; nothing before the set is read.
-  std::optional<set_position> at{};
+  std::optional<actors::set_position> at{};
   std::uint64_t members = 0, memory_bytes = 0;
   /// How often a table was built, and how often the members for one came from the edge's own copy.
   std::uint64_t builds = 0, warm_starts = 0;
@@ -30,17 +30,18 @@ struct replica_state {
 class set_replica {
 public:
   /// REQUIRES: `rows` and `sets` outlive the replica.
-  set_replica(std::string name, const set_rows& rows, actors::edge_sets& sets, std::filesystem::path copy)
+  set_replica(std::string name, const actors::set_rows& rows, actors::edge_sets& sets, std::filesystem::path copy)
       : name_{std::move(name)}, rows_{rows}, sets_{sets}, copy_{std::move(copy)} {}
 
   /// Blocks. Throws set_error; what was in force stays so then.
-  void follow(const set_head& head, const set_scope& scope, const std::stop_token& stop = {});
+  void follow(const actors::set_head& head, const set_scope& scope, const std::stop_token& stop = {});
   /// Call it first: whether the store has lost what the edge has (set_lineage.hpp). If so, that is in force afterwards.
   /// @param head null: the store has none. Blocks, and throws set_error.
-  [[nodiscard]] bool outlives_store(const set_head* head, const set_scope& scope, const std::stop_token& stop = {});
+  [[nodiscard]] bool outlives_store(const actors::set_head* head, const set_scope& scope,
+                                    const std::stop_token& stop = {});
   /// Renews the edge's own copy if it would be of no use at `head`, or has been behind for a while. Blocks.
   /// @return when to call it again, if the copy is behind.
-  std::optional<std::chrono::steady_clock::time_point> keep_copy(const set_head& head);
+  std::optional<std::chrono::steady_clock::time_point> keep_copy(const actors::set_head& head);
   /// The store has the set no more.
   void forget();
 
@@ -48,23 +49,24 @@ public:
 
 private:
   /// False when the log does not lead from here to the head, or the table refuses the changes.
-  [[nodiscard]] bool follow_log(const set_head& head, const set_scope& scope);
-  [[nodiscard]] std::optional<members::member_list> members_from_copy(const set_head& head, const set_scope& scope);
-  void build(const set_head& head, const set_scope& scope, const std::stop_token& stop);
-  void put_in_force(members::member_list list, const set_position& at, const set_scope& scope, bool is_from_copy,
-                    const std::stop_token& stop);
+  [[nodiscard]] bool follow_log(const actors::set_head& head, const set_scope& scope);
+  [[nodiscard]] std::optional<members::member_list> members_from_copy(const actors::set_head& head,
+                                                                      const set_scope& scope);
+  void build(const actors::set_head& head, const set_scope& scope, const std::stop_token& stop);
+  void put_in_force(members::member_list list, const actors::set_position& at, const set_scope& scope,
+                    bool is_from_copy, const std::stop_token& stop);
   void write_copy();
-  void note_position(const set_position& at);
+  void note_position(const actors::set_position& at);
 
   const std::string name_;
-  const set_rows& rows_;
+  const actors::set_rows& rows_;
   actors::edge_sets& sets_;
   const std::filesystem::path copy_;
   std::shared_ptr<dataplane::member_table> table_;
   std::shared_ptr<actors::shared_members> members_;
   /// The fingerprint of the scope that the table was built for, and its members then.
   std::uint64_t scope_ = 0, built_with_ = 0;
-  std::optional<set_position> copied_at_;
+  std::optional<actors::set_position> copied_at_;
   std::chrono::steady_clock::time_point next_copy_;
   set_lineage lineage_{copy_};
   replica_state state_;

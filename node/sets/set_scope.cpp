@@ -51,7 +51,7 @@ const ip_prefix* set_scope::around(std::string_view key) const {
   return next != elsewhere_.begin() && std::prev(next)->contains(*address) ? &*std::prev(next) : nullptr;
 }
 
-member_choice set_scope::choice() const {
+actors::member_choice set_scope::choice() const {
   if (elsewhere_.empty())
     return {};
   return {[this](std::string_view first, std::string_view next) {

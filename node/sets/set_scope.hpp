@@ -4,9 +4,9 @@
 //
 // Threading: immutable.
 
+#include "actors/sets/set_reading.hpp"
 #include "base/net.hpp"
 #include "node/config/config.hpp"
-#include "node/sets/set_reading.hpp"
 
 namespace glocal::node {
 
@@ -19,7 +19,7 @@ public:
   /// In ascending order, none within another.
   [[nodiscard]] const std::vector<ip_prefix>& elsewhere() const noexcept { return elsewhere_; }
   /// Valid as long as the scope.
-  [[nodiscard]] member_choice choice() const;
+  [[nodiscard]] actors::member_choice choice() const;
   /// Equal scopes have the same.
   [[nodiscard]] std::uint64_t fingerprint() const;
 

@@ -1,8 +1,9 @@
 #include "actors/edge/service/subscriber_ring.hpp"
 #include "actors/edge/shared/set_rules.hpp"
 #include "actors/model/keys.hpp"
-#include "node/sets/memory_rows_test.hpp"
-#include "node/sets/set_collector.hpp"
+#include "actors/sets/memory_rows_test.hpp"
+#include "actors/sets/set_collector.hpp"
+#include "node/sets/set_bounds.hpp"
 #include "node/sets/set_replica.hpp"
 #include "store/testing/temporary_directory_test.hpp"
 
@@ -12,7 +13,7 @@
 
 using namespace glocal;
 using namespace glocal::node;
-using namespace glocal::node::testing;
+using namespace glocal::actors::testing;
 using dataplane::membership;
 using dataplane::rule_action;
 
@@ -41,6 +42,7 @@ struct set_world : memory_sets {
       node.roles = {role::edge};
       node.attachments.emplace_back().prefixes = {parse_prefix(prefix).value()};
     }
+    checks = checks_of_edges(editor.rows(), config, [](const std::string&) { return false; });
     sets.use({});
   }
 
@@ -49,9 +51,10 @@ struct set_world : memory_sets {
     by.keep_copy(head("kids"));
   }
   [[nodiscard]] membership ask(const std::string& source) const {
-    return sets.ask({"kids"}, packet_of("tcp " + source + ":1 > 203.0.113.9:80"));
+    return sets.ask(0, {"kids"}, packet_of("tcp " + source + ":1 > 203.0.113.9:80"));
   }
 
+  cluster_config config;
   store::temporary_directory directory;
   std::filesystem::path copy = directory.path() / "kids";
   actors::edge_sets sets;
@@ -104,8 +107,8 @@ TEST_CASE("the store and an edge have a set's members after any loads, changes a
   CHECK(world.head("kids").log_start > 0);
   CHECK(world.replica.state().builds == 1);
   const auto count = static_cast<std::size_t>(std::ranges::count(is_member, true));
-  CHECK(count_members(world.editor.rows(), world.head("kids")) == count);
-  CHECK(read_members(world.editor.rows(), world.head("kids")).size() == count);
+  CHECK(actors::count_members(world.editor.rows(), world.head("kids")) == count);
+  CHECK(actors::read_members(world.editor.rows(), world.head("kids")).size() == count);
   for (std::uint32_t i = 0; i < addresses; ++i)
     REQUIRE((world.ask(to_string(ip_address::v4(0x0a01'0000 + i))) == membership::yes) == is_member[i]);
 }
@@ -117,15 +120,15 @@ TEST_CASE("a load that the store breaks off at any call changes nothing, and its
   const auto large = list_of_lines(address_lines(0, 5000, std::string(100, 'x')));
   for (std::size_t calls = 0; calls < 9; ++calls) {
     world.calls_left = calls;
-    CHECK_THROWS_AS(world.editor.load("kids", large), set_error);
+    CHECK_THROWS_AS(world.editor.load("kids", large), actors::set_error);
     world.calls_left = SIZE_MAX;
     CHECK(world.lines("kids") == "10.1.0.7\talice\n");
   }
-  set_collector collector;
+  actors::set_collector collector;
   const std::chrono::steady_clock::time_point now;
   CHECK(collector.collect(world.editor.rows(), now) == 0);
-  CHECK(collector.collect(world.editor.rows(), now + set_collector::grace / 2) == 0);
-  CHECK(collector.collect(world.editor.rows(), now + set_collector::grace) > 0);
+  CHECK(collector.collect(world.editor.rows(), now + actors::set_collector::grace / 2) == 0);
+  CHECK(collector.collect(world.editor.rows(), now + actors::set_collector::grace) > 0);
   CHECK(world.table.size() == rows);
   CHECK(world.lines("kids") == "10.1.0.7\talice\n");
 }
@@ -248,7 +251,7 @@ TEST_CASE("lookups see a batch of changes whole or not at all", "[threads]") {
   const auto one = list_of_lines("10.1.0.7\n"), other = list_of_lines("10.1.0.8\n");
   world.editor.load("kids", one);
   world.follow(world.replica);
-  const auto questions = world.sets.questions({"kids"}).value_or(dataplane::set_questions{});
+  const auto questions = world.sets.questions(0, {"kids"}).value_or(dataplane::set_questions{});
   const std::array packets{packet_of("tcp 10.1.0.7:1 > 203.0.113.9:80"), packet_of("tcp 10.1.0.8:1 > 203.0.113.9:80")};
   std::atomic<int> torn = 0;
   std::jthread reader{[&](const std::stop_token& stop) {
@@ -291,13 +294,13 @@ TEST_CASE("subscribers are spread over a class's instances, and only those of on
 
 TEST_CASE("a member that an upload has with two labels is refused at the second") {
   members::member_list list;
-  const auto bad = add_lines(list, "10.1.0.7 alice\n10.1.0.7\n10.1.0.7 alice\n10.1.0.7 bob\n");
+  const auto bad = actors::add_lines(list, "10.1.0.7 alice\n10.1.0.7\n10.1.0.7 alice\n10.1.0.7 bob\n");
   CHECK(bad.value_or(members::bad_line{}).line == 4);
 }
 
 TEST_CASE("an upload takes ranges and netmasks, and refuses a line that is ambiguous") {
   members::member_list list;
-  const auto bad = add_lines(list, "10.1.0.1 - 10.1.0.3\n10.2.0.0 255.255.0.0 ; x\n10.3.0.1 10.3.0.2\n");
+  const auto bad = actors::add_lines(list, "10.1.0.1 - 10.1.0.3\n10.2.0.0 255.255.0.0 ; x\n10.3.0.1 10.3.0.2\n");
   CHECK(bad.value_or(members::bad_line{}).line == 3);
   CHECK(list.size() == 3);
   CHECK(list.containing(parse_prefix("10.2.9.9").value()).size() == 1);

@@ -178,6 +178,11 @@ api::edge_role_status edge_status(const status_sources& sources, const std::vect
   out.cache = edge_cache_of(records).transform(cache_status_of);
   for (const actors::set_watcher_state& watcher : states_of<actors::set_watcher_state>(records))
     out.sets = watcher.problems;
+  for (const actors::subscriber_tracker_state& tracker : states_of<actors::subscriber_tracker_state>(records)) {
+    out.sets.failing_sets.insert_range(tracker.failing_sets);
+    if (tracker.has_too_many)
+      out.sets.out_of_meters.push_back(sources.self.name);
+  }
   for (const actors::secret_keeper_state& keeper : states_of<actors::secret_keeper_state>(records))
     out.ready &= keeper.ready;
   for (const actors::locator_keeper_state& keeper : states_of<actors::locator_keeper_state>(records)) {

@@ -38,8 +38,9 @@ PARTS = {
     "store": "api core engine engine/rocksdb table log protocol replication client etcd history testing",
     "runtime": "actor transport tls tcp sim",
     "actors": "policy model members store/shared store/client store/disk store/membership store/server catalogue digests state lisp "
-              "edge/shared edge/agent edge/service edge/vnf edge/sessions edge/steering edge/records edge/xtr edge/assembly mano",
-    "node": "config answers health openflow drivers catalogue faults router roles sets subscribers radius http telemetry api daemon replay "
+              "edge/shared edge/agent edge/service edge/vnf edge/sessions edge/steering edge/records edge/xtr edge/assembly mano sets subscribers "
+              "radius",
+    "node": "config answers health openflow drivers catalogue faults router roles sets http telemetry api daemon replay "
             "launcher backup",
     "tools": "shared injector glocald glocal glocal/store glocal/cluster glocal/trace glocal/catalogue glocal/flows glocal/sets "
              "glocal/faults glocal/events glocal/lisp glocal/actors glocal/console glocal/glocal.cpp",
@@ -54,7 +55,7 @@ FOREIGN = [
      "go through the interfaces of dataplane/switch, so that this builds and tests without DPDK"),
     ("rocksdb", r"<rocksdb/", ["store/engine/rocksdb/*"],
      "go through store/engine/engine.hpp"),
-    ("openssl", r"<openssl/", ["runtime/tls/*", "base/sha256.cpp", "node/radius/radius_packet.cpp", "dataplane/lisp/authentication.cpp"],
+    ("openssl", r"<openssl/", ["runtime/tls/*", "base/sha256.cpp", "actors/radius/radius_packet.cpp", "dataplane/lisp/authentication.cpp"],
      "go through runtime/tls/ or dataplane/lisp/authentication.hpp, whose types are values and text"),
     ("lua", r"<(lua|lauxlib|lualib)\.h", ["actors/policy/lua_sandbox.cpp", "actors/policy/script.cpp"],
      "go through actors/policy/script.hpp, which runs scripts within their bounds"),

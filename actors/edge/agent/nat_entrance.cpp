@@ -97,7 +97,7 @@ std::optional<bool> nat_entrance::takes(const model::service& service, const fiv
       continue;
     auto answer = membership::yes;
     if (const auto named = service.sets.find(i); named != service.sets.end()) {
-      answer = sets_.ask(named->second, fields);
+      answer = sets_.ask(service.tenant, named->second, fields);
       needs_port |= std::ranges::any_of(named->second.except, names_source_ports, &model::match_exception::match);
     }
     if (answer == membership::yes && !needs_port)

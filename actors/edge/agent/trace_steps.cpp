@@ -289,7 +289,7 @@ std::optional<std::size_t> matched_rule(const trace_record& record, const model:
   const bool mirrored = static_cast<rule_action>(record.detail) == rule_action::reply;
   const auto fits_sets = [&](std::uint32_t i) {
     return sets == nullptr || !service.sets.contains(i) ||
-           sets->ask(service.sets.at(i), mirrored ? reversed(fields) : fields) >=
+           sets->ask(service.tenant, service.sets.at(i), mirrored ? reversed(fields) : fields) >=
                (mirrored ? membership::reply_only : membership::unread);
   };
   for (std::uint32_t i = 0; i < service.matches.size(); ++i)

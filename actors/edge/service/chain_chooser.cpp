@@ -16,7 +16,8 @@ constexpr double retransmission_us = 200'000;
 constexpr std::size_t most_named = 16384;
 
 /// Nothing while a set that decides it is not read.
-std::optional<bool> fits(const model::chain_branch& branch, const five_tuple& tuple, const edge_sets* sets) {
+std::optional<bool> fits(const model::chain_branch& branch, const five_tuple& tuple, const edge_sets* sets,
+                         model::tenant_id tenant) {
   dataplane::packet_fields fields;
   fields.source = tuple.source, fields.destination = tuple.destination;
   fields.source_port = tuple.source_port, fields.destination_port = tuple.destination_port;
@@ -27,7 +28,9 @@ std::optional<bool> fits(const model::chain_branch& branch, const five_tuple& tu
       continue;
     using enum dataplane::membership;
     const auto named = branch.sets.find(i);
-    const auto answer = named == branch.sets.end() ? yes : sets == nullptr ? unread : sets->ask(named->second, fields);
+    const auto answer = named == branch.sets.end() ? yes
+                        : sets == nullptr          ? unread
+                                                   : sets->ask(tenant, named->second, fields);
     if (answer == yes)
       return true;
     if (answer == unread || answer == elsewhere)
@@ -63,10 +66,11 @@ chain_chooser::chain_chooser(const policy::settings& rule, std::vector<std::stri
   }
 }
 
-expected<chain_chooser::route*, no_candidate> chain_chooser::route_of(const five_tuple& tuple) {
+expected<chain_chooser::route*, no_candidate> chain_chooser::route_of(model::tenant_id tenant,
+                                                                      const five_tuple& tuple) {
   std::size_t taken = 0;
   for (std::size_t i = 0; i < branches_.size(); ++i) {
-    const auto is_taken = fits(branches_[i], tuple, sets_.get());
+    const auto is_taken = fits(branches_[i], tuple, sets_.get(), tenant);
     if (!is_taken)
       return unexpected{no_candidate{classes_[branches_[i].first]}};
     taken |= std::size_t{*is_taken} << i;
@@ -244,7 +248,7 @@ expected<shared_chain, no_candidate> chain_chooser::choose(model::tenant_id tena
                                                            std::chrono::nanoseconds now, explanation* why,
                                                            const std::string& egress) {
   script_error_.clear();
-  const auto route = route_of(tuple);
+  const auto route = route_of(tenant, tuple);
   if (!route)
     return unexpected{route.error()};
   auto& taken = **route;

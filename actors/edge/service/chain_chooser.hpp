@@ -131,7 +131,7 @@ private:
   template <class Change>
   void change_delays(Change change);
   /// @error the first class of a branch whose set is not read yet.
-  [[nodiscard]] expected<route*, no_candidate> route_of(const five_tuple& tuple);
+  [[nodiscard]] expected<route*, no_candidate> route_of(model::tenant_id tenant, const five_tuple& tuple);
   void refresh_ring(const std::string& vnf_class);
   /// The chain with the subscriber's own instances of the classes that are per subscriber.
   [[nodiscard]] shared_chain of_subscriber(const shared_chain& chosen, model::tenant_id tenant,

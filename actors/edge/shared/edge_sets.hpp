@@ -5,12 +5,16 @@
 // have read. A set that the store does not have is empty. One that it had when the edge started is *unread* until it is
 // here; one that comes later takes the place of the empty one when it is whole.
 //
+// A set's names stand for the addresses that they hold. The subscriber tracker puts a table of those beside the set's.
+//
 // Threading: thread-safe. Listeners run on the thread that made the change, and must not call back.
 
+#include "actors/members/holder_rule.hpp"
 #include "actors/members/label_history.hpp"
 #include "actors/model/model.hpp"
 #include "dataplane/classify/member_classifier.hpp"
 
+#include <condition_variable>
 #include <functional>
 #include <map>
 #include <mutex>
@@ -24,6 +28,8 @@ struct shared_members {
   members::member_list list;
   /// Empty unless edge_sets::keeps_former_labels.
   members::label_history former_labels;
+  /// The members within these prefixes are left out. It does not change.
+  std::vector<ip_prefix> elsewhere{};
   mutable std::mutex mutex;
 };
 
@@ -40,37 +46,80 @@ using set_uses = std::map<std::string, set_use>;
 /// `set=kids,destination_set=blocked`; exceptions are counted.
 [[nodiscard]] std::string text_of(const model::match_sets& named);
 
-/// The sets whose members are one tenant's subscribers, in the order in which their labels count.
+/// Whether the set's labels name subscribers of the tenant: it is one of the tenant's own_sets, the tenant's services
+/// take its members for subscribers, or no service names it and the tenant is 0.
+[[nodiscard]] bool has_subscribers(const set_uses& uses, const std::string& set, model::tenant_id tenant);
+[[nodiscard]] members::claim_source source_of_claims(std::string_view set) noexcept;
+
+using named_members = std::vector<std::pair<std::string, std::shared_ptr<const shared_members>>>;
+
+/// The sets that say who one tenant's subscribers are, by their names.
 struct subscriber_sets {
-  std::vector<std::pair<std::string, std::shared_ptr<const shared_members>>> read;
-  bool has_unread = false;
+  /// Those whose labels name its subscribers.
+  named_members read{};
+  /// Those that have names, whatever services take them for. The tenant's records are not among them.
+  named_members with_names{};
+  /// Null if it has none.
+  std::shared_ptr<const shared_members> records{};
+  /// One of the first kind is not read yet; any set is.
+  bool has_unread = false, has_any_unread = false;
 };
+
+/// The members that have come, gone, or got another label or plan.
+struct changed_members {
+  /// Any may have.
+  bool is_all = false;
+  std::set<ip_prefix> addresses{};
+  /// Folded.
+  std::set<std::string> names{};
+  /// Counts the changes up to these.
+  std::uint64_t number = 0;
+
+  /// Many are taken for all.
+  void add(const changed_members& more);
+  [[nodiscard]] bool empty() const noexcept { return !is_all && addresses.empty() && names.empty(); }
+};
+
+/// The name that holds all of `address`, by holder_rule.hpp; empty if none does. Cost: about 1 us for each set.
+[[nodiscard]] std::string
+holder_in(const named_members& sets, const ip_prefix& address,
+          members::label_history::time_point when = members::label_history::time_point::max());
 
 class edge_sets {
 public:
-  /// The label of the longest prefix around `address`, in the first set that has one; else empty. The sets are those
-  /// that the tenant's services name, its own_sets, and for tenant 0 also those that no service names. Cost: about 1 us
-  /// for each set.
+  /// Who holds the address, as far as this edge has read; empty if nobody does.
   [[nodiscard]] std::string label_of(model::tenant_id tenant, const ip_address& address) const {
     return label_at(tenant, address, members::label_history::time_point::max());
   }
   /// The same as it was at that time.
   [[nodiscard]] std::string label_at(model::tenant_id tenant, const ip_address& address,
                                      members::label_history::time_point when) const;
-  /// Somebody asks label_at(). Set before the sets are read.
+  /// As label_of(), but nothing while this edge can't know: a set is unread, or the address is behind another edge.
+  [[nodiscard]] std::optional<std::string> holder_of(model::tenant_id tenant, const ip_address& address) const;
+  /// While anybody needs that, the edge also reads who holds the addresses behind other edges. @param who any name.
+  void need_all_holders(const std::string& who, bool is_needed);
+
+  /// Both are set before the sets are read. The first says that somebody asks label_at().
   bool keeps_former_labels = false;
+  members::name_rule names{};
 
-  /// The same sets. Nothing until the services and the store's sets are known.
+  /// Nothing until the services and the store's sets are known.
   [[nodiscard]] std::optional<subscriber_sets> of_subscribers(model::tenant_id tenant) const;
-  /// Replaces the listener for changes of those. It gets the keys of the members; none: any may have changed.
-  using record_listener = std::function<void(std::span<const std::string_view> keys)>;
-  void on_records(record_listener listener);
+  /// Those whose services name a set, or that have own_sets; and 0.
+  [[nodiscard]] std::set<model::tenant_id> tenants() const;
+  /// What has changed in them since the last call.
+  [[nodiscard]] changed_members take_changed_records();
+  /// Replaces the listener that is told when that is no longer empty.
+  void on_records(std::function<void()> listener);
+  /// Waits until the tables of names have all changes of the sets so far. @return false if that takes longer.
+  [[nodiscard]] bool await_names(std::chrono::milliseconds longest) const;
 
-  /// What a rule that names these sets has to ask. Nothing when one of them is empty, so that no packet fits.
-  [[nodiscard]] std::optional<dataplane::set_questions> questions(const model::match_sets& named) const;
-  [[nodiscard]] dataplane::membership ask(const model::match_sets& named, const dataplane::packet_fields& packet) const;
-
-  /// Those that a service names, and that the store does not have.
+  /// What a tenant's rule that names these sets has to ask. Nothing when one of them is empty, so that no packet fits.
+  [[nodiscard]] std::optional<dataplane::set_questions> questions(model::tenant_id tenant,
+                                                                  const model::match_sets& named) const;
+  [[nodiscard]] dataplane::membership ask(model::tenant_id tenant, const model::match_sets& named,
+                                          const dataplane::packet_fields& packet) const;
+  /// Those that a service names, and that neither the store nor a record has.
   [[nodiscard]] std::vector<std::string> missing() const;
 
   /// Each rises with a change: of what questions() gives, and of the members within a table.
@@ -85,6 +134,9 @@ public:
   void use(set_uses uses);
   /// Nothing before the first use().
   [[nodiscard]] std::optional<set_uses> uses() const;
+  /// Whether the edge has to read the set's members behind other edges, too.
+  [[nodiscard]] bool needs_all(const std::string& name) const;
+  /// Replaces the listener for changes of uses() and needs_all().
   void on_use(std::function<void()> listener);
 
   /// All sets are unread from now on, until list() says which of them the store has. Without it the store has none.
@@ -94,7 +146,13 @@ public:
   void put(const std::string& name, std::shared_ptr<const dataplane::member_table> table,
            std::shared_ptr<const shared_members> members);
   void erase(const std::string& name);
-  /// The set's table has got or lost members in place.
+  /// By tenant and set, the addresses that the set's names hold. From await_list() until the first call, a set that may
+  /// have names is unread.
+  using name_table_map =
+      std::map<std::pair<model::tenant_id, std::string>, std::shared_ptr<const dataplane::member_table>>;
+  /// @param up_to changed_members::number of the last changes that they have.
+  void put_name_tables(name_table_map tables, std::uint64_t up_to);
+  /// One of the set's tables has got or lost members in place.
   void note_changed_members(const std::string& name);
   /// These members of some set have come, gone, or got another label or plan.
   void note_changed_records(std::span<const std::string_view> keys);
@@ -107,19 +165,26 @@ private:
   };
 
   /// Nothing when one of them is empty. REQUIRES: `mutex_` is held.
-  [[nodiscard]] std::optional<std::vector<dataplane::set_question>> tables_of(const model::named_sets& named) const;
+  [[nodiscard]] std::optional<std::vector<dataplane::set_question>> tables_of(model::tenant_id tenant,
+                                                                              const model::named_sets& named) const;
   /// REQUIRES: `mutex_` is held.
-  [[nodiscard]] bool has_subscribers(const std::string& name, model::tenant_id tenant) const;
+  [[nodiscard]] subscriber_sets subscribers_of(model::tenant_id tenant) const;
+  /// REQUIRES: `mutex_` is held.
+  void note_records(changed_members more);
   /// Counts a change of the set, if a service uses it. REQUIRES: `mutex_` is held.
   void tell_of(const std::string& name, std::uint64_t& version);
 
   mutable std::mutex mutex_;
   std::map<std::string, held_set> sets_;
   std::optional<set_uses> uses_;
-  bool is_listed_ = true;
+  name_table_map name_tables_;
+  std::set<std::string> needing_all_holders_;
+  bool is_listed_ = true, are_names_joined_ = true;
   versions version_;
-  std::function<void()> on_change_ = [] {}, on_use_ = [] {};
-  record_listener on_records_ = [](auto) {};
+  std::function<void()> on_change_ = [] {}, on_use_ = [] {}, on_records_ = [] {};
+  changed_members changed_;
+  std::uint64_t joined_up_to_ = 0;
+  mutable std::condition_variable has_joined_;
 };
 
 } // namespace glocal::actors

@@ -128,4 +128,16 @@ struct set_watcher_state {
   static constexpr fields::key json_keys[]{{"problems", fields::shown::inlined}};
 };
 
+struct subscriber_tracker_state {
+  static constexpr const char* kind = "subscriber tracker";
+  /// By set, the prefixes that its names hold.
+  std::map<std::string, std::uint64_t> prefixes_of_names{};
+  std::uint64_t subscribers = 0;
+  /// Some have got no meter.
+  bool has_too_many = false;
+  /// For people, by set: why its names are not in force.
+  std::map<std::string, std::string> failing_sets{};
+  static constexpr fields::key json_keys[]{{"failing_sets", fields::shown::if_set}};
+};
+
 } // namespace glocal::actors

@@ -61,12 +61,13 @@ void add_set_matches(set_classifier::tenant_rules& to, const std::vector<set_mat
   std::vector<member_rule> all, by_packet, on_delivery, guarding;
   auto guard = to.guard ? *to.guard : receiver_guard{};
   for (const auto& [named, rules] : matches) {
-    const auto questions = sets.questions(named);
+    const auto questions = sets.questions(to.tenant, named);
     if (!questions)
       continue;
-    for (const auto& [table, subject] : questions->sets)
-      if (table && subject != set_subject::destination && std::ranges::count(to.subscribers, table) == 0)
-        to.subscribers.push_back(table);
+    for (const auto& asked : questions->sets)
+      for (const auto& table : {asked.table, asked.of_names})
+        if (table && asked.subject != set_subject::destination && std::ranges::count(to.subscribers, table) == 0)
+          to.subscribers.push_back(table);
     if (!named.set.empty() || !rules_by_packet(rules).empty())
       by_packet.push_back(by_packet_for_members(rules.front(), *questions));
     for (const auto& each : rules) {
@@ -144,7 +145,7 @@ set_uses uses_of_sets(const std::vector<service_binding>& services) {
 bool are_read(const set_rules_by_tenant& rules, const edge_sets& sets) {
   for (const auto& [tenant, matches] : rules)
     for (const auto& match : matches)
-      if (!sets.questions(match.named).value_or(set_questions{}).are_read())
+      if (!sets.questions(tenant, match.named).value_or(set_questions{}).are_read())
         return false;
   return true;
 }

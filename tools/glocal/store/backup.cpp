@@ -3,12 +3,12 @@
 #include "actors/catalogue/catalogue_keeper.hpp"
 #include "actors/model/acceptance.hpp"
 #include "actors/model/catalogue_keys.hpp"
+#include "actors/sets/set_collector.hpp"
 #include "base/base64.hpp"
 #include "node/answers/status.hpp"
 #include "node/backup/backup_directory.hpp"
 #include "node/backup/set_check.hpp"
 #include "node/launcher/node_client.hpp"
-#include "node/sets/set_collector.hpp"
 #include "store/api/slots.hpp"
 #include "tools/glocal/answers.hpp"
 #include "tools/glocal/clusters.hpp"
@@ -181,7 +181,7 @@ int store_backup(const backup_options& options) {
   }
   progress::clear();
   const bool is_past_grace = std::chrono::system_clock::now() - began >=
-                             std::min<std::chrono::seconds>(actors::dead_row_grace, node::set_collector::grace) / 2;
+                             std::min<std::chrono::seconds>(actors::dead_row_grace, actors::set_collector::grace) / 2;
   const auto finished = writer->finish();
   if (!finished) {
     complain(finished.error());

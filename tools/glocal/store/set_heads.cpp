@@ -1,15 +1,15 @@
 #include "tools/glocal/store/set_heads.hpp"
 
+#include "actors/sets/set_head.hpp"
 #include "base/base64.hpp"
 #include "node/answers/store_rows.hpp"
-#include "node/sets/set_head.hpp"
 #include "tools/glocal/answers.hpp"
 
 namespace glocal::cli {
 
 int set_heads::read(const node::cluster_state& state) {
   return read_pages(state, api::store_routes.scan,
-                    "table=sets&encoding=base64&prefix=" + query_value(node::set_keys::all_heads),
+                    "table=sets&encoding=base64&prefix=" + query_value(actors::set_keys::all_heads),
                     [this](const api::store_page& page) {
                       for (const auto& row : page.entries)
                         heads_[row.key_base64.value_or("")] = row.value_base64.value_or("");
@@ -28,7 +28,7 @@ void set_heads::append_pinned(std::string& to, std::string_view line) const {
     return;
   }
   const auto known = heads_.find(*row.key_base64);
-  row.value_base64 = known != heads_.end() ? known->second : to_base64(encode(node::set_head{}));
+  row.value_base64 = known != heads_.end() ? known->second : to_base64(encode(actors::set_head{}));
   to.append(fields::to_json(row)).append(1, '\n');
 }
 

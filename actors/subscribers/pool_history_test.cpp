@@ -1,0 +1,94 @@
+#include "actors/subscribers/pool_history.hpp"
+
+#include "actors/subscribers/holder_history.hpp"
+
+#include <catch2/catch.hpp>
+
+#include <ranges>
+
+namespace {
+
+using namespace glocal;
+using namespace glocal::actors;
+
+const ip_address shared_address = parse_ip("198.51.100.0").value();
+
+pool_period version_of_pool(std::uint32_t version, unix_ms since, const char* first, const char* second) {
+  const model::nat_pool pool{
+      {parse_prefix(first).value(), parse_prefix(second).value()}, {ip_prefix::make(shared_address, 32)}, 1000};
+  return {pool, 0, version, since};
+}
+
+const auto first_version = version_of_pool(1, 10'000, "10.0.0.1/32", "10.0.0.2/32");
+const auto swapped_version = version_of_pool(2, 20'000, "10.0.0.2/32", "10.0.0.1/32");
+
+std::vector<std::string> users_at(const pool_history& history, unix_ms when) {
+  return users_of_port(history, shared_address, 1024, when) | std::views::transform([](const port_user& each) {
+           return to_string(each.inner) + (each.is_lingering ? " lingers" : "");
+         }) |
+         std::ranges::to<std::vector>();
+}
+
+model::nat_heartbeat heartbeat_with(const pool_period& version, unix_ms since) {
+  return {version.pool.value_or(model::nat_pool{}).fingerprint(), since};
+}
+
+using names = std::vector<std::string>;
+
+} // namespace
+
+TEST_CASE("a port has two candidates until all instances have the new pool, and its former block has no connections") {
+  pool_history history;
+  add_versions(history, {first_version, swapped_version}, 21'000);
+  follow_heartbeats(history, {heartbeat_with(first_version, 10'000), heartbeat_with(swapped_version, 20'300)}, 21'000);
+  CHECK(users_at(history, 9'999).empty());
+  CHECK(users_at(history, 19'999) == names{"10.0.0.1"});
+  CHECK(users_at(history, 90'000) == names{"10.0.0.2", "10.0.0.1"});
+
+  auto late = heartbeat_with(swapped_version, 25'000);
+  late.lingering = {{{parse_ip("10.0.0.1").value()}, {shared_address}}};
+  follow_heartbeats(history, {late, heartbeat_with(swapped_version, 20'300)}, 26'000);
+  CHECK(users_at(history, 24'999) == names{"10.0.0.2", "10.0.0.1"});
+  CHECK(users_at(history, 90'000) == names{"10.0.0.2", "10.0.0.1 lingers"});
+  CHECK_FALSE(history.front().is_over());
+
+  follow_heartbeats(history, {heartbeat_with(swapped_version, 25'000)}, 40'000);
+  CHECK(users_at(history, 39'999) == names{"10.0.0.2", "10.0.0.1 lingers"});
+  CHECK(users_at(history, 40'000) == names{"10.0.0.2"});
+  CHECK(history.front().is_over());
+  for (const auto& period : history)
+    CHECK(pool_period_in(row_of(period)) == period);
+}
+
+TEST_CASE("a pool that a restore brings back may have been in force since the last known change") {
+  pool_history history;
+  add_versions(history, {first_version, swapped_version}, 21'000);
+  follow_heartbeats(history, {heartbeat_with(swapped_version, 20'300)}, 21'000);
+  add_versions(history, {first_version}, 50'000);
+  CHECK(users_at(history, 49'999) == names{"10.0.0.1", "10.0.0.2"});
+  CHECK(users_at(history, 50'000) == names{"10.0.0.1"});
+  const auto before = history;
+  add_versions(history, {first_version}, 60'000);
+  CHECK(history == before);
+}
+
+TEST_CASE("a row of the history that is damaged is not read as another pool") {
+  for (const auto* row : {"", "[]", R"({"tenant": 0})",
+                          R"({"tenant": 0, "version": 1, "since": 1, "until": 0,
+                              "nat": {"subscribers": ["x"], "pool": ["198.51.100.0/24"], "ports": 64, "groups": 8}})"})
+    CHECK_FALSE(pool_period_in(row));
+}
+
+TEST_CASE("in a gap between holders both neighbours are candidates, and in an overlap both holders") {
+  const auto address = parse_prefix("10.0.0.1/32").value();
+  const std::vector<held_address> history{{address, {.label = "ann", .since = 10, .until = 20}},
+                                          {address, {.label = "bob", .since = 30, .until = 50}},
+                                          {address, {.label = "cy", .since = 40}}};
+  const auto labels_at = [&](unix_ms when) {
+    return held_around(history, when) | std::views::transform([](const auto& each) { return each.held.label; }) |
+           std::ranges::to<std::vector>();
+  };
+  CHECK(labels_at(15) == names{"ann"});
+  CHECK(labels_at(25) == names{"ann", "bob"});
+  CHECK(labels_at(45) == names{"bob", "cy"});
+}
