@@ -1,4 +1,4 @@
-#include "base/fields/json.hpp"
+#include "base/fields/json_lists.hpp"
 
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
@@ -90,6 +90,16 @@ sample random_sample(std::mt19937& random, int depth) {
 }
 
 } // namespace
+
+TEST_CASE("a struct as a list has its members in their order, and may grow at its end") {
+  using loads = std::map<std::string, std::vector<load>>;
+  const loads some{{"a", {{1, 0.5}, {2, 0}}}};
+  CHECK(to_json_lists(some) == R"({"a":[[1,0.5],[2,0.0]]})");
+  CHECK(from_json_lists<loads>(R"({"a":[[1,0.5,"more",[{"yet":[3]}]],[2]]})").value() == some);
+  CHECK(from_json_lists<loads>(to_json(some)).value() == some);
+  CHECK_FALSE(from_json_lists<loads>(R"({"a":[["1",0.5]]})"));
+  CHECK_FALSE(from_json<loads>(to_json_lists(some)));
+}
 
 TEST_CASE("a struct's members are its JSON, but for what json_keys says") {
   sample value{.name = "fw-1", .class_ = "fw", .offset = -3, .wait_ms = 20ms, .lamp = colour::green, .secret = "s"};

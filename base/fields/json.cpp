@@ -1,6 +1,7 @@
 #include "base/fields/json.hpp"
 
 #include "base/escape.hpp"
+#include "base/fields/json_lists.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -53,13 +54,16 @@ void append_real(std::string& to, double real) {
     to += ".0";
 }
 
+using value_writer = void (*)(std::string&, const type&, const void*);
+
 /// With the comma that follows it.
-void append_element(std::string& to, std::string_view key, bool has_key, const type& of, const void* value) {
+void append_element(std::string& to, std::string_view key, bool has_key, const type& of, const void* value,
+                    value_writer append = append_json) {
   if (has_key) {
     append_json_string(to, key);
     to += ':';
   }
-  append_json(to, of, value);
+  append(to, of, value);
   to += ',';
 }
 
@@ -67,6 +71,21 @@ void close(std::string& to, char bracket) {
   if (to.back() == ',')
     to.pop_back();
   to += bracket;
+}
+
+/// An optional, a list or a map.
+void append_container(std::string& to, const type& of, const void* value, value_writer append) {
+  if (of.is == kind::optional) {
+    if (of.count(value) == 0)
+      to += "null";
+    of.for_each(value, [&](std::string_view, const void* inner) { append(to, of.element(), inner); });
+    return;
+  }
+  to += of.is == kind::map ? '{' : '[';
+  of.for_each(value, [&](std::string_view key, const void* each) {
+    append_element(to, key, of.is == kind::map, of.element(), each, append);
+  });
+  close(to, of.is == kind::map ? '}' : ']');
 }
 
 void append_members(std::string& to, const type& of, const void* record) {
@@ -99,9 +118,14 @@ const type& without_optional(const field& member) {
 /// times the memory.
 class reader final : public nlohmann::json_sax<nlohmann::json> {
 public:
-  reader(const type& of, void* value) : at_{&of, value} {}
+  /// @param takes_lists a struct may be the list of its members.
+  reader(const type& of, void* value, bool takes_lists) : at_{&of, value}, takes_lists_{takes_lists} {}
 
-  [[nodiscard]] const std::string& error() const noexcept { return error_; }
+  [[nodiscard]] expected<void, std::string> read(std::string_view text) {
+    if (!nlohmann::json::sax_parse(text, this))
+      return unexpected{error_};
+    return {};
+  }
 
   bool null() override {
     if (copy_depth_ != 0 || is_other_key_)
@@ -140,7 +164,7 @@ public:
     if (copy_depth_ != 0)
       return copy_text(name, ':');
     key_ = name;
-    const auto [of, value] = open_.back();
+    const auto [of, value] = open_.back().whole;
     at_ = of->is == kind::map ? place{&of->element(), of->add(value, name)} : member(*of, value);
     if (at_.of == nullptr)
       keep_other_key(*of, value);
@@ -156,6 +180,12 @@ private:
   struct place {
     const type* of = nullptr;
     void* value = nullptr;
+  };
+  struct bracketed {
+    place whole;
+    bool is_list = false;
+    /// Of a struct that is a list.
+    std::size_t members_read = 0;
   };
 
   [[nodiscard]] bool has_key(const type& record) const {
@@ -192,8 +222,15 @@ private:
   }
 
   void next_of_list() {
-    if (!open_.empty() && open_.back().of->is == kind::list)
-      at_ = {&open_.back().of->element(), open_.back().of->add(open_.back().value, {})};
+    if (open_.empty() || !open_.back().is_list)
+      return;
+    const auto [of, value] = open_.back().whole;
+    if (of->is == kind::list)
+      at_ = {&of->element(), of->add(value, {})};
+    else if (const auto next = open_.back().members_read++; next < of->fields.size())
+      at_ = {&of->fields[next].of(), of->fields[next].in(value)};
+    else
+      at_ = {};
   }
   /// Finds the place of the value that begins. False if it has none, or is copied into a json_text.
   bool begin_value() {
@@ -216,11 +253,11 @@ private:
       return true;
     }
     const auto is = at_.of->is;
-    if (bracket == '[' ? is != kind::list : is != kind::map && is != kind::record)
+    if (is == kind::record ? bracket == '[' && !takes_lists_ : is != (bracket == '[' ? kind::list : kind::map))
       return wrong();
     if (is != kind::record)
       at_.of->clear(at_.value);
-    open_.push_back(at_);
+    open_.push_back({at_, bracket == '['});
     return true;
   }
   bool end(char bracket) {
@@ -278,8 +315,9 @@ private:
   }
 
   place at_;
+  const bool takes_lists_;
   /// The objects and lists that have begun and not ended.
-  std::vector<place> open_;
+  std::vector<bracketed> open_;
   std::string key_, error_;
   /// Of the brackets inside a value that is skipped or copied, and where it is copied to.
   std::size_t copy_depth_ = 0;
@@ -303,18 +341,8 @@ void append_json(std::string& to, const type& of, const void* value) {
     to += is_set(of, value) ? std::string_view{static_cast<const json_text*>(value)->text} : "null";
     break;
   case kind::optional:
-    if (of.count(value) == 0)
-      to += "null";
-    of.for_each(value, [&](std::string_view, const void* inner) { append_json(to, of.element(), inner); });
-    break;
   case kind::list:
-  case kind::map:
-    to += of.is == kind::map ? '{' : '[';
-    of.for_each(value, [&](std::string_view key, const void* each) {
-      append_element(to, key, of.is == kind::map, of.element(), each);
-    });
-    close(to, of.is == kind::map ? '}' : ']');
-    break;
+  case kind::map: append_container(to, of, value, append_json); break;
   case kind::record:
     to += '{';
     append_members(to, of, value);
@@ -324,10 +352,24 @@ void append_json(std::string& to, const type& of, const void* value) {
 }
 
 expected<void, std::string> read_json(std::string_view text, const type& of, void* value) {
-  reader into{of, value};
-  if (!nlohmann::json::sax_parse(text, &into))
-    return unexpected{into.error()};
-  return {};
+  return reader{of, value, false}.read(text);
+}
+
+void append_json_lists(std::string& to, const type& of, const void* value) {
+  if (of.is == kind::record) {
+    to += '[';
+    for (const auto& each : of.fields)
+      append_element(to, {}, false, each.of(), each.in(value), append_json_lists);
+    close(to, ']');
+  } else if (of.element != nullptr) {
+    append_container(to, of, value, append_json_lists);
+  } else {
+    append_json(to, of, value);
+  }
+}
+
+expected<void, std::string> read_json_lists(std::string_view text, const type& of, void* value) {
+  return reader{of, value, true}.read(text);
 }
 
 std::string indented(std::string_view json) {

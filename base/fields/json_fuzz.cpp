@@ -1,6 +1,6 @@
 // Any text is read or refused, and what was read is written as JSON that reads the same.
 
-#include "base/fields/json.hpp"
+#include "base/fields/json_lists.hpp"
 
 #include <cstdlib>
 
@@ -36,6 +36,17 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       const auto written = fields::to_json(*read);
       const auto again = fields::from_json<outer>(written);
       if (!again || fields::to_json(*again) != written)
+        std::abort();
+    }
+  constexpr std::string_view elements[] = {R"("x",)", "[1,[true]],", "[[", "[", "null,", "{},", "0],", "null]],"};
+  std::string of_elements = "[";
+  for (std::size_t i = 0; i < size && i < 8; ++i)
+    of_elements += elements[data[i] % std::size(elements)];
+  for (const auto& text : {std::string{reinterpret_cast<const char*>(data), size}, of_elements + "null]"})
+    if (const auto read = fields::from_json_lists<outer>(text)) {
+      const auto written = fields::to_json_lists(*read);
+      const auto again = fields::from_json_lists<outer>(written);
+      if (!again || fields::to_json_lists(*again) != written)
         std::abort();
     }
   return 0;
