@@ -16,6 +16,8 @@ export const perSecond = (value: Maybe) => (value === null || value === undefine
 export const bitRate = (bytes: Maybe) => scaled(bytes && bytes * 8, ["bit/s", "kbit/s", "Mbit/s", "Gbit/s", "Tbit/s"]);
 export const packetRate = (value: Maybe) => scaled(value, ["pps", "kpps", "Mpps"]);
 export const size = (bytes: Maybe) => scaled(bytes, ["B", "KiB", "MiB", "GiB", "TiB"], 1024);
+/** In powers of 1,000, as traffic is billed. */
+export const volume = (bytes: Maybe) => scaled(bytes, ["B", "kB", "MB", "GB", "TB", "PB"]);
 export const microseconds = (us: Maybe) => scaled(us, ["µs", "ms", "s"]);
 export const percent = (share: number) => `${threeDigits.format(share * 100)} %`;
 export const counted = (n: number, noun: string) => `${n} ${noun}${n === 1 ? "" : "s"}`;
