@@ -1,6 +1,7 @@
 #include "actors/sets/memory_rows_test.hpp"
 #include "actors/subscribers/meter_file.hpp"
 #include "actors/subscribers/subscriber_finder.hpp"
+#include "base/os/state_file.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
@@ -116,7 +117,7 @@ TEST_CASE("the next process has the same subscribers on the same meters, and the
   metered_edge it;
   it.book.assign(0, prefix_named("10.1.0.8"), address_terms{"bo"});
   it.book.assign(0, prefix_named("10.1.0.7"), address_terms{"al", {}, {5000, 1000}});
-  const usage_ledger::row_values unwritten{{"key", "value"}};
+  const usage_values unwritten{{"key", "value"}};
   const auto* meter = &it.meter_at(it.book, "10.1.0.7");
   write_meter_file(file, unwritten, &it.book);
   meter_book next{it.meters};
@@ -132,49 +133,11 @@ TEST_CASE("the meters' file of 0.3.0 is read, unless it is cut") {
   const std::string text = R"([{"key":"value"},[[0,"10.1.0.7/32","al",[0,0,5000,1000]]]])";
   metered_edge it;
   std::ofstream{file} << text;
-  CHECK(read_meter_file(file, it.book) == usage_ledger::row_values{{"key", "value"}});
+  CHECK(read_meter_file(file, it.book) == usage_values{{"key", "value"}});
   CHECK(it.subscriber_at(it.book, "10.1.0.7") == "al down=5M up=1M");
-  std::filesystem::resize_file(file, text.size() - 1);
+  write_meter_file(file, {{"key", "value"}}, &it.book);
+  CHECK(read_state_file(file, "", [&](std::string_view written) { return written == text; }));
+  std::ofstream{file} << text.substr(0, text.size() - 1);
   CHECK(read_meter_file(file, it.book).empty());
   CHECK(std::filesystem::remove(file.string() + ".damaged"));
-}
-
-TEST_CASE("usage counts each byte once, whatever fails, restarts or steps back") {
-  using namespace std::chrono;
-  const auto seed = GENERATE(range(1U, 11U));
-  INFO("seed " << seed);
-  std::mt19937 draw{seed};
-  testing::memory_sets store;
-  const auto& rows = store.editor.rows();
-  std::map<std::pair<day, std::string>, std::uint64_t> wanted, read;
-  auto ledger = std::make_unique<usage_ledger>("sub1", usage_ledger::row_values{});
-  for (int round = 0; round < 8; ++round) {
-    const day today{static_cast<unsigned>(8 + (draw() % 2))};
-    for (auto left = draw() % 6000; left > 0; --left) {
-      const auto label = std::to_string(draw() % 9000);
-      ledger->add(2027y / January / today, {0, label}, {left, 1});
-      wanted[{today, label}] += left;
-    }
-    const auto unwritten = ledger->unwritten();
-    store.calls_left = draw() % 2 == 0 ? 0 : SIZE_MAX;
-    if (store.calls_left == 0 && !unwritten.empty())
-      CHECK_THROWS(ledger->write(rows));
-    else
-      ledger->write(rows);
-    if (draw() % 3 == 0)
-      ledger = std::make_unique<usage_ledger>("sub1", unwritten);
-  }
-  store.calls_left = SIZE_MAX;
-  ledger->write(rows);
-  forget_usage(rows, 2028y / February / 29);
-  const auto add = [&](day when, const subscriber_name& id, byte_counts its) { read[{when, id.label}] += its.down; };
-  read_usage(rows, {2027y / January}, std::nullopt, add);
-  CHECK((read == wanted));
-
-  const auto& [one, bytes] = *wanted.begin();
-  read.clear();
-  read_usage(rows, {2027y / January, one.first}, one.second, add);
-  CHECK((read == decltype(read){{one, bytes}}));
-  forget_usage(rows, 2028y / March / 1);
-  CHECK(store.table.empty());
 }

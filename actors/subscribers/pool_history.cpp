@@ -1,26 +1,30 @@
 #include "actors/subscribers/pool_history.hpp"
 
+#include "actors/sets/declared_row.hpp"
+
 #include <algorithm>
 #include <ranges>
 #include <set>
 
-#include <nlohmann/json.hpp>
-
 namespace glocal::actors {
 namespace {
 
-std::vector<std::string> texts_of_prefixes(const std::vector<ip_prefix>& prefixes) {
-  return prefixes | std::views::transform([](const ip_prefix& each) { return to_string(each); }) |
-         std::ranges::to<std::vector>();
-}
+struct stored_pool {
+  std::vector<ip_prefix> subscribers, pool;
+  std::uint16_t ports = 0, groups = 0;
+};
 
-/// One that is no prefix makes the pool invalid.
-std::vector<ip_prefix> prefixes_in(const nlohmann::json& texts) {
-  std::vector<ip_prefix> out;
-  for (const auto& each : texts)
-    out.push_back(parse_prefix(each.get<std::string>()).value_or(ip_prefix{{.family = ip_family::v6}}));
-  return out;
-}
+/// A pool_period. The first four are in every row that is whole.
+struct stored_pool_period {
+  std::optional<model::tenant_id> tenant;
+  std::optional<std::uint32_t> version;
+  std::optional<unix_ms> since, until;
+  std::optional<stored_pool> nat{};
+  std::map<std::string, unix_ms> lingering{};
+  std::optional<unix_ms> all_lingering{};
+
+  static constexpr fields::key json_keys[] = {{"lingering", fields::shown::if_set}};
+};
 
 bool lasts_at(unix_ms until, unix_ms when) {
   return until == 0 || when < until;
@@ -52,40 +56,29 @@ bool pool_period::is_over() const {
 }
 
 std::string row_of(const pool_period& period) {
-  nlohmann::json out{
-      {"tenant", period.tenant}, {"version", period.version}, {"since", period.since}, {"until", period.until}};
+  stored_pool_period out{period.tenant, period.version, period.since, period.until};
   if (const auto& pool = period.pool)
-    out["nat"] = {{"subscribers", texts_of_prefixes(pool->subscribers)},
-                  {"pool", texts_of_prefixes(pool->addresses)},
-                  {"ports", pool->ports},
-                  {"groups", pool->groups}};
+    out.nat = stored_pool{pool->subscribers, pool->addresses, pool->ports, pool->groups};
   for (const auto& [subscriber, until] : period.lingering)
-    out["lingering"][to_string(subscriber)] = until;
-  if (period.all_lingering)
-    out["all_lingering"] = *period.all_lingering;
-  return out.dump();
+    out.lingering[to_string(subscriber)] = until;
+  out.all_lingering = period.all_lingering;
+  return fields::to_json(out);
 }
 
 std::optional<pool_period> pool_period_in(std::string_view row) {
-  try {
-    const auto in = nlohmann::json::parse(row);
-    pool_period out{{}, in.at("tenant"), in.at("version"), in.at("since"), in.at("until")};
-    if (in.contains("nat")) {
-      const auto& nat = in.at("nat");
-      out.pool = model::nat_pool{prefixes_in(nat.at("subscribers")), prefixes_in(nat.at("pool")), nat.at("ports"),
-                                 nat.at("groups")};
-      if (!out.pool->is_valid())
-        return std::nullopt;
-    }
-    for (const auto& [subscriber, until] : in.value("lingering", std::map<std::string, unix_ms>{}))
-      if (const auto address = parse_ip(subscriber))
-        out.lingering.emplace(*address, until);
-    if (in.contains("all_lingering"))
-      out.all_lingering = in.at("all_lingering").get<unix_ms>();
-    return out;
-  } catch (const nlohmann::json::exception&) {
+  const auto in = row_in<stored_pool_period>(row);
+  if (!in || !in->tenant || !in->version || !in->since || !in->until)
     return std::nullopt;
+  pool_period out{{}, *in->tenant, *in->version, *in->since, *in->until, {}, in->all_lingering};
+  if (const auto& nat = in->nat) {
+    out.pool = model::nat_pool{nat->subscribers, nat->pool, nat->ports, nat->groups};
+    if (!out.pool->is_valid())
+      return std::nullopt;
   }
+  for (const auto& [subscriber, until] : in->lingering)
+    if (const auto address = parse_ip(subscriber))
+      out.lingering.emplace(*address, until);
+  return out;
 }
 
 void add_versions(pool_history& to, const pool_history& versions, unix_ms now) {

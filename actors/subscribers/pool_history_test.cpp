@@ -72,6 +72,16 @@ TEST_CASE("a pool that a restore brings back may have been in force since the la
   CHECK(history == before);
 }
 
+TEST_CASE("a row of the history that 0.3.0 wrote is read whole") {
+  auto wanted = first_version;
+  wanted.until = 25'000;
+  wanted.lingering = {{parse_ip("10.0.0.1").value(), 40'000}};
+  wanted.all_lingering = 0;
+  CHECK(pool_period_in(R"({"all_lingering":0,"lingering":{"10.0.0.1":40000},"nat":{"groups":8,)"
+                       R"("pool":["198.51.100.0/32"],"ports":1000,"subscribers":["10.0.0.1/32","10.0.0.2/32"]},)"
+                       R"("since":10000,"tenant":0,"until":25000,"version":1})") == wanted);
+}
+
 TEST_CASE("a row of the history that is damaged is not read as another pool") {
   for (const auto* row : {"", "[]", R"({"tenant": 0})",
                           R"({"tenant": 0, "version": 1, "since": 1, "until": 0,

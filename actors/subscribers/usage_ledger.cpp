@@ -1,113 +1,86 @@
 #include "actors/subscribers/usage_ledger.hpp"
 
-#include "actors/model/subscriber_keys.hpp"
-#include "actors/subscribers/holder.hpp"
-#include "base/hash.hpp"
+#include "base/fields/json_lists.hpp"
 #include "base/random.hpp"
 
 #include <spdlog/fmt/fmt.h>
 
-#include <charconv>
-#include <ranges>
-
 namespace glocal::actors {
-namespace {
 
-constexpr unsigned usage_groups = 16;
-/// With the longest labels, a row stays far below the store's bound on a value.
-constexpr std::size_t page_subscribers = 256;
+usage_pages::usage_pages(usage_series series, std::string edge)
+    : series_{std::move(series)}, edge_{std::move(edge)}, writer_{random_bits()} {}
 
-/// Tenant, label, bytes down and up.
-using usage_row = std::vector<std::tuple<model::tenant_id, std::string, std::uint64_t, std::uint64_t>>;
-
-unsigned group_of(std::string_view label) noexcept {
-  return hash_text(label) % usage_groups;
-}
-
-std::string keys_of_month(std::chrono::year_month month) {
-  return fmt::format("{}{:04}-{:02}/", model::subscriber_keys::all_usage, int{month.year()}, unsigned{month.month()});
-}
-
-std::string keys_of_group(std::chrono::year_month month, unsigned group, std::optional<std::chrono::day> day) {
-  return fmt::format("{}{:x}/{}", keys_of_month(month), group, day ? fmt::format("{:02}/", unsigned{*day}) : "");
-}
-
-} // namespace
-
-std::size_t usage_ledger::page_of(const subscriber_name& id) {
-  if (const auto known = page_of_.find(id); known != page_of_.end())
-    return known->second;
-  const auto group = group_of(id.label);
-  if (!open_pages_.contains(group) || pages_[open_pages_.at(group)].totals.size() == page_subscribers) {
-    const std::chrono::year_month_day date{day_};
+usage_pages::place usage_pages::new_line(const subscriber_name& of) {
+  // With the longest labels, a row stays far below the store's bound on a value.
+  constexpr std::size_t most_lines = 256;
+  const auto group = series_.group_of(of.label);
+  if (!open_pages_.contains(group) || pages_[open_pages_.at(group)].lines.size() == most_lines) {
     open_pages_[group] = pages_.size();
-    pages_.push_back({fmt::format("{}{:016x}.{}/{}", keys_of_group(date.year() / date.month(), group, date.day()),
-                                  writer_, pages_.size(), edge_)});
+    pages_.push_back({fmt::format("{}{:016x}.{}/{}", series_.keys_of(group), writer_, pages_.size(), edge_)});
   }
-  return page_of_[id] = open_pages_.at(group);
+  auto& lines = pages_[open_pages_.at(group)].lines;
+  lines.push_back({of.tenant, of.label});
+  return {open_pages_.at(group), lines.size() - 1};
 }
 
-void usage_ledger::add(std::chrono::sys_days day, const subscriber_name& of, byte_counts more) {
-  if (day != day_ || pages_.empty()) {
-    (void)unwritten();
-    day_ = day;
-    writer_ = random_bits(); // a clock that is set back must not overwrite that day's rows
-    pages_.clear();
-    page_of_.clear();
-    open_pages_.clear();
-  }
-  const auto index = page_of(of);
-  pages_[index].totals[of].add(more);
-  changed_.insert(index);
+void usage_pages::add(const subscriber_name& of, byte_counts more) {
+  const auto [known, is_new] = places_.try_emplace(of);
+  if (is_new)
+    known->second = new_line(of);
+  auto& its = pages_[known->second.page];
+  auto& line = its.lines[known->second.line];
+  line.down_bytes += more.down;
+  line.up_bytes += more.up;
+  its.has_changed = true;
 }
 
-const usage_ledger::row_values& usage_ledger::unwritten() {
-  for (const auto index : std::exchange(changed_, {})) {
-    usage_row row;
-    for (const auto& [id, total] : pages_[index].totals)
-      row.emplace_back(id.tenant, id.label, total.down, total.up);
-    unwritten_[pages_[index].key] = nlohmann::json(row).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-  }
+void usage_pages::take_changes(usage_values& into) {
+  for (auto& each : pages_)
+    if (std::exchange(each.has_changed, false))
+      into[each.key] = fields::to_json_lists(each.lines);
+}
+
+void usage_ledger::turn(std::optional<usage_pages>& pages, usage_series to) {
+  if (pages && pages->series() == to)
+    return;
+  if (pages)
+    pages->take_changes(unwritten_);
+  pages.emplace(std::move(to), edge_);
+}
+
+void usage_ledger::turn_to(std::chrono::sys_seconds when, usage_grouping of_days) {
+  const auto date = calendar_.day_of(when);
+  turn(day_, usage_series::of_days(date.year() / date.month(), date.day(), of_days));
+  turn(hour_, usage_series::of_hours(calendar_.hour_of(when)));
+  std::erase_if(unwritten_, [&](const auto& row) { return is_old_hour(row.first, when); });
+}
+
+void usage_ledger::add(const subscriber_name& of, byte_counts more) {
+  if (!day_ || !hour_)
+    throw std::logic_error{"usage is added to no day"};
+  day_->add(of, more);
+  hour_->add(of, more);
+}
+
+void usage_ledger::take_changes(extent what) {
+  if (day_)
+    day_->take_changes(unwritten_);
+  if (hour_ && what == extent::days_and_hours)
+    hour_->take_changes(unwritten_);
+}
+
+const usage_values& usage_ledger::unwritten() {
+  take_changes(extent::days_and_hours);
   return unwritten_;
 }
 
-void usage_ledger::write(const set_rows& rows) {
+void usage_ledger::write(const set_rows& rows, extent what) {
+  take_changes(what);
   store::batch writes;
-  for (const auto& [key, value] : unwritten())
+  for (const auto& [key, value] : unwritten_)
     writes.emplace_back(store::put_op{store::table::sets, key, value, 0});
   (void)rows.execute_all(std::move(writes));
   unwritten_.clear();
-}
-
-void read_usage(const set_rows& rows, const usage_period& period, const std::optional<std::string>& label,
-                const std::function<void(std::chrono::day, const subscriber_name&, byte_counts)>& take) {
-  const auto day_at = keys_of_group(period.month, 0, {}).size();
-  const auto read_page = [&](const std::vector<store::entry>& page) {
-    for (const auto& row : page) {
-      unsigned day = 0;
-      const auto digits = std::string_view{row.key}.substr(day_at, 2);
-      (void)std::from_chars(digits.begin(), digits.end(), day);
-      for (auto& [tenant, its, down, up] : value_in<usage_row>(row.value).value_or(usage_row{}))
-        if (!label || its == *label)
-          take(std::chrono::day{day}, {tenant, std::move(its)}, {down, up});
-    }
-  };
-  for (unsigned group = 0; group < usage_groups; ++group)
-    if (!label || group == group_of(*label))
-      rows.scan(keys_of_group(period.month, group, period.day), read_page);
-}
-
-void forget_usage(const set_rows& rows, std::chrono::sys_days today) {
-  constexpr std::chrono::months looked_back{12}; // the cluster may have been off
-  const std::chrono::year_month_day date{today};
-  const auto oldest_kept = date.year() / date.month() - usage_kept;
-  for (auto month = oldest_kept - looked_back; month < oldest_kept; month += std::chrono::months{1})
-    rows.scan(keys_of_month(month), [&](const std::vector<store::entry>& page) {
-      store::batch erasures;
-      for (const auto& row : page)
-        erasures.emplace_back(store::erase_op{store::table::sets, row.key});
-      (void)rows.execute_all(std::move(erasures));
-    });
 }
 
 } // namespace glocal::actors

@@ -1,63 +1,72 @@
 #pragma once
-// Subscribers' bytes by day, as rows of table `sets` (docs/formats.md).
+// The rows of usage (usage_rows.hpp) that one process of an edge fills, and which of them the store may lack.
 //
-// A row has the totals of some subscribers, of one day and one process of one edge. Only that process changes it, and
-// always writes it whole. So a write that is repeated counts nothing twice, and one that is lost is made good by the
-// next. Readers add the rows up. Days are UTC.
-// Threading: a ledger by one thread at a time. The functions are thread-safe; they block, and throw set_error.
+// Threading: one thread at a time. Cost: O(log subscribers) for each addition.
 
-#include "actors/sets/set_rows.hpp"
 #include "actors/subscribers/meter_book.hpp"
+#include "actors/subscribers/usage_rows.hpp"
 
 namespace glocal::actors {
 
-class usage_ledger {
+/// By key.
+using usage_values = std::map<std::string, std::string>;
+
+/// The rows of one day or hour. No others have their keys, so a clock that is set back overwrites nothing.
+class usage_pages {
 public:
-  /// By key.
-  using row_values = std::map<std::string, std::string>;
+  usage_pages(usage_series series, std::string edge);
 
-  /// @param unwritten what the edge's former process has left.
-  usage_ledger(std::string edge, row_values unwritten) : edge_{std::move(edge)}, unwritten_{std::move(unwritten)} {}
-
-  void add(std::chrono::sys_days day, const subscriber_name& of, byte_counts more);
-  /// The rows that the store may lack.
-  [[nodiscard]] const row_values& unwritten();
-  /// Blocks, and throws set_error.
-  void write(const set_rows& rows);
+  [[nodiscard]] const usage_series& series() const noexcept { return series_; }
+  void add(const subscriber_name& of, byte_counts more);
+  /// Puts in the rows that have changed since the last call.
+  void take_changes(usage_values& into);
 
 private:
   struct page {
     std::string key;
-    std::map<subscriber_name, byte_counts> totals{};
+    usage_row lines{};
+    bool has_changed = false;
+  };
+  struct place {
+    std::size_t page = 0, line = 0;
   };
 
-  [[nodiscard]] std::size_t page_of(const subscriber_name& id);
+  [[nodiscard]] place new_line(const subscriber_name& of);
 
-  const std::string edge_;
-  row_values unwritten_;
-  /// The others are of this day.
-  std::chrono::sys_days day_;
-  std::uint64_t writer_ = 0;
+  usage_series series_;
+  std::string edge_;
+  std::uint64_t writer_;
   std::vector<page> pages_;
-  std::set<std::size_t> changed_;
-  /// Indices of `pages_`; by group, the one that takes further subscribers.
-  std::map<subscriber_name, std::size_t> page_of_;
+  std::map<subscriber_name, place> places_;
+  /// By group, the page that takes further subscribers.
   std::map<unsigned, std::size_t> open_pages_;
 };
 
-/// A month, or one of its days.
-struct usage_period {
-  std::chrono::year_month month;
-  std::optional<std::chrono::day> day{};
+class usage_ledger {
+public:
+  enum class extent : std::uint8_t { days, days_and_hours };
+
+  /// @param unwritten what the edge's former process has left.
+  usage_ledger(std::string edge, usage_calendar calendar, usage_values unwritten)
+      : edge_{std::move(edge)}, calendar_{calendar}, unwritten_{std::move(unwritten)} {}
+
+  /// What is added from here on is of that time's day and hour.
+  void turn_to(std::chrono::sys_seconds when, usage_grouping of_days);
+  /// REQUIRES: turn_to() was called.
+  void add(const subscriber_name& of, byte_counts more);
+  /// The rows that the store may lack.
+  [[nodiscard]] const usage_values& unwritten();
+  /// Blocks, and throws set_error.
+  void write(const set_rows& rows, extent what);
+
+private:
+  void turn(std::optional<usage_pages>& pages, usage_series to);
+  void take_changes(extent what);
+
+  const std::string edge_;
+  const usage_calendar calendar_;
+  usage_values unwritten_;
+  std::optional<usage_pages> day_, hour_;
 };
-
-/// Calls `take` with parts of the totals, in no order. @param label nothing: of all.
-/// Cost: the period's rows; a sixteenth of them for one label.
-void read_usage(const set_rows& rows, const usage_period& period, const std::optional<std::string>& label,
-                const std::function<void(std::chrono::day, const subscriber_name&, byte_counts)>& take);
-
-/// Besides the present one. A month can be compared with the same of the year before.
-inline constexpr std::chrono::months usage_kept{13};
-void forget_usage(const set_rows& rows, std::chrono::sys_days today);
 
 } // namespace glocal::actors

@@ -92,6 +92,20 @@ struct subscriber_volume {
 };
 struct subscriber_volume_list {
   std::vector<subscriber_volume> usage;
+  /// The cluster's, and its date there.
+  std::string time_zone{}, today{};
+};
+struct subscriber_hour {
+  /// Its period is the hour's beginning: `2027-01-08T15:00+01:00`.
+  subscriber_volume volume;
+  /// The same, in milliseconds since 1970.
+  std::int64_t since_ms = 0;
+
+  static constexpr fields::key json_keys[] = {{"volume", fields::shown::inlined}};
+};
+struct subscriber_hour_list {
+  std::vector<subscriber_hour> usage;
+  std::string time_zone;
 };
 
 struct metered_subscriber {
@@ -150,6 +164,8 @@ inline constexpr struct {
   route<deleted_set> erase{{method::post, "sets/delete", "`name`", "Deletes the set and its plan."}};
   route<subscriber_volume_list> usage{{method::get, "subscribers/usage", "optional `period`, `label`",
                                        "The bytes of all subscribers in a month or a day, or of one by day."}};
+  route<subscriber_hour_list> hours{{method::get, "subscribers/hours", "`label`",
+                                     "Its bytes in each of the last 48 hours; none if it had no traffic in them."}};
   route<metered_subscriber_list> metered{{method::get, "subscribers/edge", "`wanted`: an address or a label",
                                           "At an edge: those of the subscribers that it meters."}};
   route<address_holder_list> holders{

@@ -10,6 +10,7 @@
 #include "node/api/catalogue_store.hpp"
 #include "node/api/nat_api.hpp"
 #include "node/api/subscriber_api.hpp"
+#include "node/api/usage_api.hpp"
 #include "node/config/config_names.hpp"
 #include "node/http/request_body.hpp"
 #include "node/sets/set_bounds.hpp"
@@ -186,7 +187,8 @@ public:
   }
 
   auto holders(const api_call& call) const { return answer_with_holders(rows_, config_.subscribers.names, call); }
-  auto usage(const api_call& call) const { return answer_with_usage(rows_, call); }
+  auto usage(const api_call& call) const { return answer_with_usage(rows_, config_.subscribers, call); }
+  auto hours(const api_call& call) const { return answer_with_hours(rows_, config_.subscribers, call); }
   auto nats(const api_call&) const { return answer_with_nats(caller_); }
   auto port_users(const api_call& call) const {
     return answer_with_port_users(caller_, config_.subscribers.names, call);
@@ -406,6 +408,7 @@ void add_set_api(api_handlers& to, const store_caller& caller, const cluster_con
   serve_set_route(to, api::set_routes.find, queries, &set_queries::find);
   serve_set_route(to, api::set_routes.holders, queries, &set_queries::holders);
   serve_set_route(to, api::set_routes.usage, queries, &set_queries::usage);
+  serve_set_route(to, api::set_routes.hours, queries, &set_queries::hours);
   serve_set_route(to, api::nat_routes.list, queries, &set_queries::nats);
   serve_set_route(to, api::nat_routes.who, queries, &set_queries::port_users);
   serve_set_route(to, api::nat_routes.forwards, queries, &set_queries::forwards);

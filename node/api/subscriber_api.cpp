@@ -4,7 +4,6 @@
 #include "actors/subscribers/edge_meters.hpp"
 #include "actors/subscribers/flow_endings.hpp"
 #include "actors/subscribers/holder_history.hpp"
-#include "actors/subscribers/usage_ledger.hpp"
 #include "base/cluster_clock.hpp"
 #include "dataplane/southbound/place.hpp"
 #include "node/answers/flows.hpp"
@@ -13,7 +12,6 @@
 
 #include <charconv>
 #include <format>
-#include <sstream>
 
 namespace glocal::node {
 namespace {
@@ -32,16 +30,6 @@ void read_selection(const nlohmann::json& body, const char* key, const auto& par
   }
 }
 
-actors::usage_period period_in(const std::string& text) {
-  const bool is_month = text.size() == std::string_view{"2027-01"}.size();
-  const auto whole = is_month ? text + "-01" : text;
-  std::istringstream in{whole};
-  std::chrono::year_month_day date{};
-  if (!(in >> std::chrono::parse("%F", date)) || std::format("{:%F}", date) != whole)
-    throw api_refusal{400, "'" + text + "' is no month or day; write 2027-01 or 2027-01-08", "invalid"};
-  return {date.year() / date.month(), is_month ? std::nullopt : std::optional{date.day()}};
-}
-
 } // namespace
 
 std::optional<members::rate_plan> plan_if_limited(members::rate_plan plan) {
@@ -50,27 +38,6 @@ std::optional<members::rate_plan> plan_if_limited(members::rate_plan plan) {
 
 api::holding_time time_held(const actors::tenure& held) {
   return {held.since, held.is_open() ? std::nullopt : std::optional{held.until}};
-}
-
-api::subscriber_volume_list answer_with_usage(const actors::set_rows& rows, const api_call& call) {
-  const auto period = period_in(call.query.contains("period") ? call.query.at("period")
-                                                              : std::format("{:%Y-%m}", cluster_clock::now()));
-  const auto label = call.query.contains("label") ? std::optional{call.query.at("label")} : std::nullopt;
-  // One subscriber's is by day.
-  std::map<std::pair<actors::subscriber_name, unsigned>, actors::byte_counts> totals;
-  actors::read_usage(rows, period, label,
-                     [&](std::chrono::day day, const actors::subscriber_name& id, actors::byte_counts more) {
-                       totals[{id, unsigned{label ? day : period.day.value_or(std::chrono::day{0})}}].add(more);
-                     });
-  const auto month = std::format("{:%Y-%m}", period.month);
-  api::subscriber_volume_list out;
-  for (const auto& [key, total] : totals)
-    out.usage.push_back({.label = key.first.label,
-                         .tenant = key.first.tenant,
-                         .period = key.second != 0 ? std::format("{}-{:02}", month, key.second) : month,
-                         .down_bytes = total.down,
-                         .up_bytes = total.up});
-  return out;
 }
 
 void add_edge_subscriber_api(api_handlers& to, std::shared_ptr<const actors::edge_meters> subscribers) {

@@ -18,8 +18,6 @@ namespace glocal::node {
 /// GET subscribers/holders?address=A | ?label=L [&at=UNIX_MS]
 [[nodiscard]] api::address_holder_list answer_with_holders(const actors::set_rows& rows, members::name_rule names,
                                                            const api_call& call);
-/// GET subscribers/usage?period=YYYY-MM[-DD] [&label=L]
-[[nodiscard]] api::subscriber_volume_list answer_with_usage(const actors::set_rows& rows, const api_call& call);
 /// GET subscribers/edge?wanted=ADDRESS|LABEL. @param subscribers null at an edge that has only borders.
 void add_edge_subscriber_api(api_handlers& to, std::shared_ptr<const actors::edge_meters> subscribers);
 [[nodiscard]] std::optional<members::rate_plan> plan_if_limited(members::rate_plan plan);

@@ -571,6 +571,18 @@ syntax<cpu_set> cpu_list() {
       }};
 }
 
+syntax<std::string> time_zone_name() {
+  return text().checked([](const yaml_field& in, std::string& name) {
+    try {
+      if (in.is_scalar())
+        (void)std::chrono::locate_zone(name);
+    } catch (const std::runtime_error&) {
+      in.error("unknown time zone " + node::quoted(name),
+               "write a name of /usr/share/zoneinfo, such as Europe/Berlin or UTC");
+    }
+  });
+}
+
 syntax<subscriber_settings> subscriber_keys() {
   using self = subscriber_settings;
   return mapping<self>(
@@ -578,7 +590,8 @@ syntax<subscriber_settings> subscriber_keys() {
       {{"case_sensitive_names", &self::names,
         member<members::name_rule>(&members::name_rule::is_case_sensitive, boolean()),
         "Whether `Dave` and `dave` are two subscribers. After a change, load the records and the sets of names again."},
-       {"time_zone", &self::time_zone, text(), "In which days and months of usage begin, such as `Europe/Berlin`."},
+       {"time_zone", &self::time_zone, time_zone_name(),
+        "In which the hours, days and months of [usage](subscribers.md#usage) begin, such as `Europe/Berlin`."},
        {"sites", &self::sites, list_of(text()), "The sites that subscribers' records may name."}});
 }
 

@@ -3,9 +3,8 @@
 #include "actors/edge/agent/secret_keeper.hpp"
 #include "actors/edge/records/flow_exporter.hpp"
 #include "actors/edge/xtr/xtr_actor.hpp"
-#include "actors/sets/chore_actor.hpp"
-#include "actors/subscribers/edge_usage.hpp"
 #include "actors/subscribers/subscriber_tracker.hpp"
+#include "actors/subscribers/usage_writer.hpp"
 #include "base/hash.hpp"
 #include "base/log.hpp"
 #include "base/os/state_file.hpp"
@@ -78,8 +77,7 @@ runtime::child_spec tracker_child(const node_context& node, const std::shared_pt
 runtime::child_spec usage_child(const node_context& node, const std::shared_ptr<actors::edge_usage>& usage) {
   const auto name = "edge/" + node.self.name + "/usage";
   return named_child(name, [&node, name, usage](caf::local_actor& edge) {
-    const auto write = [usage, rows = set_rows_of({edge.home_system(), node.transport})] { usage->write(rows); };
-    return edge.spawn<actors::chore_actor>(name, std::vector<actors::chore>{{"usage", std::chrono::seconds{2}, write}});
+    return edge.spawn<actors::usage_writer>(name, usage, set_rows_of({edge.home_system(), node.transport}));
   });
 }
 
@@ -244,7 +242,8 @@ expected<void, std::string> edge_role::open(std::shared_ptr<realtime_threads> re
   if (offload_.meters().size() > 1) {
     meters_ = std::make_shared<actors::edge_meters>(subscriber_prefixes(self), offload_.meters(),
                                                     node_.config.subscribers.names);
-    usage_ = std::make_shared<actors::edge_usage>(self.name, meters_, node_.options.data_dir / (self.name + ".meters"));
+    usage_ = std::make_shared<actors::edge_usage>(self.name, actors::usage_calendar{node_.config.subscribers.time_zone},
+                                                  meters_, node_.options.data_dir / (self.name + ".meters"));
     (void)lcores_->submit(meters_->with_book(std::mem_fn(&actors::meter_book::order))); // before any port is open
   }
   if (lcores_->has_mappings())

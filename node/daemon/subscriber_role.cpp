@@ -5,7 +5,7 @@
 #include "actors/subscribers/flow_endings.hpp"
 #include "actors/subscribers/lease_book.hpp"
 #include "actors/subscribers/retention_clock.hpp"
-#include "actors/subscribers/usage_ledger.hpp"
+#include "actors/subscribers/usage_rows.hpp"
 #include "node/api/nat_history.hpp"
 
 namespace glocal::node {
@@ -65,18 +65,21 @@ runtime::child_spec subscriber_role::history_upkeep() const {
       history = std::max(history.value_or(days{0}), days{node.radius->history_days});
   const auto kept = history.value_or(days{radius_config{}.history_days});
   const auto file = node_.options.data_dir / (node_.self.name + ".retention");
-  return chores_child("subscribers/history", [claims = tools_.claims, kept, file] {
+  const actors::usage_calendar calendar{node_.config.subscribers.time_zone};
+  return chores_child("subscribers/history", [claims = tools_.claims, kept, file, calendar] {
     const auto retention_time = [clock = std::make_shared<actors::retention_clock>(file)] {
       return clock->follow(floor<std::chrono::seconds>(cluster_clock::passed()), std::chrono::steady_clock::now());
     };
-    const auto forget = [claims, kept, retention_time] {
+    const auto forget = [claims, kept, calendar, retention_time] {
       const auto now = retention_time();
       actors::forget_history(claims->rows(), std::chrono::milliseconds{(now - kept).time_since_epoch()}.count());
-      actors::forget_usage(claims->rows(), floor<days>(now));
+      actors::forget_usage(claims->rows(), calendar.day_of(now));
     };
+    const auto forget_hours = [claims, retention_time] { actors::forget_hours(claims->rows(), retention_time()); };
     return std::vector<actors::chore>{{"clock", 2s, retention_time},
                                       {"labels", 1min, [claims] { claims->reconcile(actors::unix_now()); }, 2s},
-                                      {"retention", days{1}, forget}};
+                                      {"retention", days{1}, forget},
+                                      {"old hours", 6h, forget_hours}};
   });
 }
 

@@ -128,6 +128,15 @@ export interface SubscriberVolume {
   up_bytes: number;
 }
 
+export interface SubscriberHourList {
+  usage: SubscriberHour[];
+  time_zone: string;
+}
+
+export interface SubscriberHour extends SubscriberVolume {
+  since_ms: number;
+}
+
 export interface HealthVerdict {
   state: "healthy" | "degraded" | "unknown" | "failing";
   summary: string;

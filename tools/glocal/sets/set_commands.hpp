@@ -35,6 +35,8 @@ struct usage_options {
   /// 0: all.
   std::size_t top = 0;
   bool is_csv = false;
+  /// The last hours of `label`, and no period.
+  bool is_by_hour = false;
 };
 
 /// @param verb `load`, `add` or `remove`.
@@ -64,9 +66,9 @@ int subscriber_disconnect(const set_options& options, const std::string& wanted,
 /// `GET subscribers/holders` for the same, at that time.
 [[nodiscard]] replied<api::address_holder_list> find_holders(store_nodes& nodes, const std::string& wanted,
                                                              std::chrono::system_clock::time_point at);
-/// `GET subscribers/usage`; as of usage_options.
-[[nodiscard]] replied<api::subscriber_volume_list> find_usage(store_nodes& nodes, const std::string& label,
-                                                              const std::string& period);
+/// Of the cluster's present day and month, for each tenant that has the label. @error an exit code.
+[[nodiscard]] expected<std::vector<api::subscriber_volume>, int> recent_usage(store_nodes& nodes,
+                                                                              const std::string& label);
 [[nodiscard]] std::string usage_table(const std::vector<api::subscriber_volume>& found);
 [[nodiscard]] std::string plan_cell(const std::optional<members::rate_plan>& plan);
 [[nodiscard]] std::string holders_table(const std::vector<api::address_holder>& found);

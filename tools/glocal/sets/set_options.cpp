@@ -73,11 +73,12 @@ void add_usage_command(const set_command_maker& maker, command subscriber) {
   auto made =
       maker.add(subscriber, "usage", "Show the bytes that subscribers have got and sent",
                 "  glocal subscriber usage --top 10\n  glocal subscriber usage --period 2027-01 --csv > january.csv\n"
-                "  glocal subscriber usage alice",
+                "  glocal subscriber usage alice\n  glocal subscriber usage alice --hours",
                 [&](const set_options& given) { return subscriber_usage(given, wanted); });
-  made.add_option("LABEL", &wanted.label, "only this subscriber, day by day");
-  made.add_option("--period", &wanted.period, "a month or a day in UTC; by default this month")
+  const auto label = made.add_option("LABEL", &wanted.label, "only this subscriber, day by day");
+  made.add_option("--period", &wanted.period, "a month or a day in the cluster's time zone; by default this month")
       .option_text("YYYY-MM[-DD]");
+  made.add_flag("--hours", wanted.is_by_hour, "its last 48 hours, hour by hour").needs(label).excludes("--period");
   made.add_option("--sort", &wanted.order, "by default the most bytes in both directions come first")
       .one_of({"total", "down", "up", "label"})
       .option_text("total|down|up|label");

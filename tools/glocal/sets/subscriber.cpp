@@ -139,26 +139,6 @@ std::string plans_table(const std::vector<metered_at_edges>& metered) {
   return out.text();
 }
 
-/// Of this month and of today, for each tenant that has the label. @error an exit code.
-expected<std::vector<api::subscriber_volume>, int> recent_usage(store_nodes& nodes, const std::string& label) {
-  const auto today = std::format("{:%F}", std::chrono::system_clock::now()), month = today.substr(0, today.rfind('-'));
-  const auto reply = find_usage(nodes, label, month);
-  if (reply.status != 200)
-    return unexpected{complain_of(reply)};
-  std::vector<api::subscriber_volume> out;
-  std::map<std::uint32_t, api::subscriber_volume> months;
-  for (const auto& day : reply.body.usage) {
-    if (day.period == today)
-      out.push_back(day);
-    auto& sum = months.try_emplace(day.tenant, day.label, day.tenant, month).first->second;
-    sum.down_bytes += day.down_bytes;
-    sum.up_bytes += day.up_bytes;
-  }
-  for (const auto& [tenant, sum] : months)
-    out.push_back(sum);
-  return out;
-}
-
 /// @param tenant nothing: of all.
 flow_listing flows_of_subscriber(const node::cluster_state& state, const subscriber_facts& facts,
                                  std::optional<std::uint32_t> tenant = {}) {

@@ -1,4 +1,4 @@
-// subscriber usage: the bytes of all subscribers in a month or a day, or of one by day.
+// subscriber usage: the bytes of all subscribers in a month or a day, or of one by day or by hour.
 
 #include "tools/glocal/clusters.hpp"
 #include "tools/glocal/sets/set_commands.hpp"
@@ -7,6 +7,7 @@
 #include <cctype>
 #include <format>
 #include <iostream>
+#include <ranges>
 
 namespace glocal::cli {
 namespace {
@@ -39,13 +40,64 @@ void print_usage_csv(const std::vector<api::subscriber_volume>& rows) {
                              row.down_bytes, row.up_bytes);
 }
 
-} // namespace
-
 replied<api::subscriber_volume_list> find_usage(store_nodes& nodes, const std::string& label,
                                                 const std::string& period) {
-  const auto asked = period.empty() ? std::format("{:%Y-%m}", std::chrono::system_clock::now()) : period;
-  return nodes.ask(api::set_routes.usage,
-                   {"period=" + query_value(asked) + (label.empty() ? "" : "&label=" + query_value(label))}, true);
+  auto query = label.empty() ? "" : "label=" + query_value(label);
+  if (!period.empty())
+    query += (query.empty() ? "period=" : "&period=") + query_value(period);
+  return nodes.ask(api::set_routes.usage, {query}, true);
+}
+
+/// @param volume_of gives a row's api::subscriber_volume. @return an exit code.
+template <class List>
+int print_usage(replied<List> reply, output format, const usage_options& wanted, const auto& volume_of) {
+  if (reply.status != 200)
+    return complain_of(reply);
+  // They come by label, and then by time.
+  auto& rows = reply.body.usage;
+  if (wanted.order != "label" && wanted.label.empty())
+    std::ranges::stable_sort(rows, std::greater{},
+                             [&, down = wanted.order != "up", up = wanted.order != "down"](const auto& row) {
+                               const api::subscriber_volume& its = std::invoke(volume_of, row);
+                               return (down ? its.down_bytes : 0) + (up ? its.up_bytes : 0);
+                             });
+  if (wanted.top != 0 && rows.size() > wanted.top)
+    rows.resize(wanted.top);
+  const auto volumes = [&] { return rows | std::views::transform(volume_of) | std::ranges::to<std::vector>(); };
+  if (wanted.is_csv)
+    print_usage_csv(volumes());
+  else
+    std::cout << (format == output::json ? printed_json(reply.body) : usage_table(volumes()));
+  if (!std::cout.flush()) {
+    complain("the usage could not all be written");
+    return failed;
+  }
+  if (!rows.empty())
+    return done;
+  complain(wanted.label.empty()
+               ? "no subscriber has had traffic in that time; only addresses with a label or a plan are counted"
+               : "no subscriber with the label '" + wanted.label + "' has had traffic in that time");
+  return no_match;
+}
+
+} // namespace
+
+expected<std::vector<api::subscriber_volume>, int> recent_usage(store_nodes& nodes, const std::string& label) {
+  const auto reply = find_usage(nodes, label, "");
+  if (reply.status != 200)
+    return unexpected{complain_of(reply)};
+  std::vector<api::subscriber_volume> out;
+  std::map<std::uint32_t, api::subscriber_volume> months;
+  for (const auto& day : reply.body.usage) {
+    if (day.period == reply.body.today)
+      out.push_back(day);
+    const auto month = day.period.substr(0, day.period.rfind('-'));
+    auto& sum = months.try_emplace(day.tenant, day.label, day.tenant, month).first->second;
+    sum.down_bytes += day.down_bytes;
+    sum.up_bytes += day.up_bytes;
+  }
+  out.append_range(months | std::views::values);
+  return out;
 }
 
 std::string usage_table(const std::vector<api::subscriber_volume>& found) {
@@ -60,32 +112,10 @@ int subscriber_usage(const set_options& options, const usage_options& wanted) {
   auto nodes = reach_sets(options, code);
   if (!nodes)
     return code;
-  auto reply = find_usage(*nodes, wanted.label, wanted.period);
-  if (reply.status != 200)
-    return complain_of(reply);
-  // They come by label, and then by day.
-  auto& rows = reply.body.usage;
-  if (wanted.order != "label" && wanted.label.empty())
-    std::ranges::stable_sort(rows, std::greater{},
-                             [down = wanted.order != "up", up = wanted.order != "down"](const auto& row) {
-                               return (down ? row.down_bytes : 0) + (up ? row.up_bytes : 0);
-                             });
-  if (wanted.top != 0 && rows.size() > wanted.top)
-    rows.resize(wanted.top);
-  if (wanted.is_csv)
-    print_usage_csv(rows);
-  else
-    std::cout << (options.how.format == output::json ? printed_json(reply.body) : usage_table(rows));
-  if (!std::cout.flush()) {
-    complain("the usage could not all be written");
-    return failed;
-  }
-  if (!rows.empty())
-    return done;
-  complain(wanted.label.empty()
-               ? "no subscriber has had traffic in that time; only addresses with a label or a plan are counted"
-               : "no subscriber with the label '" + wanted.label + "' has had traffic in that time");
-  return no_match;
+  if (wanted.is_by_hour)
+    return print_usage(nodes->ask(api::set_routes.hours, {"label=" + query_value(wanted.label)}, true),
+                       options.how.format, wanted, &api::subscriber_hour::volume);
+  return print_usage(find_usage(*nodes, wanted.label, wanted.period), options.how.format, wanted, std::identity{});
 }
 
 } // namespace glocal::cli
