@@ -124,8 +124,10 @@ void label_changes::write(const set_rows& rows, const std::string& set, const st
     return;
   const auto now = std::chrono::floor<std::chrono::microseconds>(when).time_since_epoch().count();
   const auto step = random_bits() >> 32;
-  store::batch writes{store::put_op{store::table::sets, std::string{all_labelled_sets} + set,
-                                    fields::to_json(labelled_set{tenants}), 0}};
+  store::batch writes;
+  if (!tenants.empty())
+    writes.emplace_back(store::put_op{store::table::sets, std::string{all_labelled_sets} + set,
+                                      fields::to_json(labelled_set{tenants}), 0});
   for (const auto& [bucket, values] : rows_)
     for (const auto& [part, value] : std::views::enumerate(values))
       writes.emplace_back(store::put_op{

@@ -18,7 +18,7 @@ class label_changes {
 public:
   /// It ignores members that are no addresses.
   void add(line_change what, members::record of);
-  /// @param tenants whose subscribers the set's labels name.
+  /// @param tenants whose subscribers the set's labels name; none: as its history says already.
   void write(const set_rows& rows, const std::string& set, const std::vector<model::tenant_id>& tenants,
              std::chrono::system_clock::time_point when = cluster_clock::now()) const;
 
@@ -38,7 +38,7 @@ struct given_lines {
 /// By set that has such a history, also one that is deleted, its tenants.
 [[nodiscard]] std::map<std::string, std::vector<model::tenant_id>> sets_with_label_history(const set_rows& rows);
 
-/// Each claim from when it was made until the next change of its line, whatever sessions there were. Those of all
+/// Each claim from when it was made until the next change of its line. Those of all
 /// prefixes around `address`; or those of a name.
 [[nodiscard]] std::vector<held_address> claims_of_files(const set_rows& rows, const ip_prefix& address,
                                                         const history_scope& scope);

@@ -57,13 +57,6 @@ std::vector<held_address> tenures_around(const set_rows& rows, const ip_prefix& 
   return out;
 }
 
-void end_at_next_session(held_address& claim, const std::vector<held_address>& tenures, members::name_rule names) {
-  for (const auto& [address, held, from] : tenures)
-    if (from == claim_source::session && address.contains(claim.address) && claim.held.covers(held.since) &&
-        !held.label.empty() && !names.same(held.label, claim.held.label))
-      claim.held.until = held.since;
-}
-
 /// One claim for each time that a name had a prefix without a break, in however many sets and loads.
 void append_joined(std::vector<held_address> claims, members::name_rule names, std::vector<held_address>& to) {
   std::ranges::sort(claims, {}, [&](const held_address& each) {
@@ -104,10 +97,7 @@ void keep_in_history(const ip_prefix& address, const tenure& held, store::batch&
 
 std::vector<held_address> history_of(const set_rows& rows, const ip_prefix& address, const history_scope& scope) {
   auto out = tenures_around(rows, address);
-  auto claims = claims_of_files(rows, address, scope);
-  for (auto& each : claims)
-    end_at_next_session(each, out, scope.names);
-  append_joined(std::move(claims), scope.names, out);
+  append_joined(claims_of_files(rows, address, scope), scope.names, out);
   return out;
 }
 
@@ -116,10 +106,7 @@ std::vector<held_address> history_of(const set_rows& rows, const std::string& na
   for (const auto& spelling : std::set{members::name_rule{}.fold(name), name})
     read_tenures(rows, tenures_by(spelling), out);
   std::erase_if(out, [&](const held_address& each) { return !scope.names.same(each.held.label, name); });
-  auto claims = claims_of_files(rows, name, scope);
-  for (auto& each : claims)
-    end_at_next_session(each, tenures_around(rows, each.address), scope.names);
-  append_joined(std::move(claims), scope.names, out);
+  append_joined(claims_of_files(rows, name, scope), scope.names, out);
   return out;
 }
 

@@ -35,8 +35,8 @@ struct history_scope {
   std::optional<model::tenant_id> tenant{};
 };
 
-/// Of all prefixes around `address`, or of a name; the earliest first. A claim of a file or a record ends when a
-/// session of another name gets its address. Cost: a scan for each prefix that was held, and for each set that has
+/// Of all prefixes around `address`, or of a name; the earliest first.
+/// Cost: a scan for each prefix that was held, and for each set that has
 /// labels; by name, all history of those sets.
 [[nodiscard]] std::vector<held_address> history_of(const set_rows& rows, const ip_prefix& address,
                                                    const history_scope& scope);

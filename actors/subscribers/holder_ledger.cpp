@@ -1,6 +1,7 @@
 #include "actors/subscribers/holder_ledger.hpp"
 
 #include "actors/model/subscriber_keys.hpp"
+#include "actors/subscribers/file_history.hpp"
 #include "actors/subscribers/flow_endings.hpp"
 
 #include <algorithm>
@@ -116,6 +117,7 @@ void holder_ledger::change_sets(holder_rows& holders, model::tenant_id tenant) {
   });
 
   std::map<std::string, members::member_list> added, removed;
+  std::map<std::string, label_changes> voided;
   model::flow_ending ending{tenant};
   const std::array own_sets{model::own_sets::of_accounting(tenant), model::own_sets::of_leases(tenant)};
   for (auto& [address, row] : holders) {
@@ -130,10 +132,14 @@ void holder_ledger::change_sets(holder_rows& holders, model::tenant_id tenant) {
     if (!formers.empty())
       ending.prefixes[address] =
           model::flow_ending::time_point{std::chrono::milliseconds{std::max<unix_ms>(now.arrived, 0)}};
-    for (const auto& [name, label] : labels)
-      if (!sets.contains(name) &&
-          (left.contains(name) || row.entered.contains(name) || formers.contains(names().fold(label))))
+    for (const auto& [name, label] : labels) {
+      const bool is_of_gateway = left.contains(name) || row.entered.contains(name);
+      const bool is_of_former = formers.contains(names().fold(label));
+      if (!sets.contains(name) && (is_of_gateway || is_of_former))
         removed[name].put({key, {}});
+      if (is_of_former && !is_of_gateway)
+        voided[name].add(line_change::voided, {key, label});
+    }
     for (const auto& name : sets) // an Interim-Update that changes nothing leaves an operator's label alone
       if (const bool is_own = model::own_sets::is_one(name);
           !labels.contains(name) || (now.is_pending && (is_own || labels.at(name) != now.held.label))) {
@@ -142,6 +148,9 @@ void holder_ledger::change_sets(holder_rows& holders, model::tenant_id tenant) {
       }
   }
   order_ending(rows(), std::move(ending));
+  for (const auto& [name, lines] : voided)
+    if (has_label_history(rows(), name))
+      lines.write(rows(), name, {});
   // Sets that gain come first: a subscriber whose plan changes is in both for a moment, and never in neither.
   for (const auto& [name, members] : added)
     (void)editor_->change(name, members, {});
