@@ -17,12 +17,12 @@ namespace glocal::actors::radius {
 inline constexpr std::size_t max_packet_bytes = 4096;
 
 namespace attribute {
-inline constexpr std::uint8_t nas_ip_address = 4, framed_ip_address = 8, framed_route = 22, vendor_specific = 26,
-                              nas_identifier = 32, proxy_state = 33, status_type = 40, delay_time = 41, session_id = 44,
-                              session_time = 46, multi_session_id = 50, event_timestamp = 55,
-                              message_authenticator = 80, interim_interval = 85, nas_ipv6_address = 95,
-                              framed_ipv6_prefix = 97, framed_ipv6_route = 99, delegated_ipv6_prefix = 123,
-                              framed_ipv6_address = 168;
+inline constexpr std::uint8_t user_name = 1, nas_ip_address = 4, nas_port = 5, framed_ip_address = 8, framed_route = 22,
+                              vendor_specific = 26, nas_identifier = 32, proxy_state = 33, status_type = 40,
+                              delay_time = 41, session_id = 44, session_time = 46, multi_session_id = 50,
+                              event_timestamp = 55, message_authenticator = 80, interim_interval = 85, nas_port_id = 87,
+                              nas_ipv6_address = 95, framed_ipv6_prefix = 97, framed_ipv6_route = 99,
+                              delegated_ipv6_prefix = 123, framed_ipv6_address = 168;
 }
 
 /// Values of Acct-Status-Type.
@@ -39,7 +39,7 @@ struct request {
   std::uint32_t status_type = 0;
   /// The subscriber's, each with the type of its attribute.
   std::vector<std::pair<std::uint8_t, ip_prefix>> addresses{};
-  /// Of the datagram; the server fills it in.
+  /// Of the datagram; the socket fills it in.
   ip_address sender{};
 
   /// The value of the first attribute of that type; empty when there is none.

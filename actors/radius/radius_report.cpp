@@ -33,55 +33,79 @@ std::uint64_t gateway_of(const request& asked) {
   return hash_text(to_string(asked.sender));
 }
 
-void read_times(const request& asked, report& out) {
-  // One that has just started may think that it is 1970. And a time ahead would outrank all that comes until then.
-  constexpr unix_ms year_2020 = 1'577'836'800'000, most_ahead = 60 * second_ms;
-  const auto delay = second_ms * asked.number(attribute::delay_time).value_or(0);
-  const auto by_own_clock = std::max<unix_ms>(out.received - delay, 1);
-  const auto stamp = second_ms * asked.number(attribute::event_timestamp).value_or(0);
-  const bool has_clock = stamp >= year_2020 && stamp <= out.received + most_ahead;
-  out.when = has_clock ? stamp : by_own_clock;
-  out.blur = !has_clock && delay != 0 ? second_ms : 0;
-  out.clock_offset = by_own_clock - out.when;
+std::uint64_t hash_if_any(std::string_view text) {
+  return text.empty() ? 0 : hash_text(text) | 1;
+}
+
+origin origin_of(const request& asked) {
+  const bool is_proxied = !asked.text(attribute::proxy_state).empty();
+  return {hash_if_any(text_in(asked.text(attribute::nas_identifier))),
+          is_proxied ? 0 : hash_if_any(to_string(asked.sender))};
+}
+
+void read_times(const request& asked, gateway_clocks& clocks, report& out) {
+  const auto in_ms = [&](std::uint8_t type) {
+    return asked.number(type).transform([](std::uint32_t seconds) { return second_ms * seconds; });
+  };
+  const auto delay = in_ms(attribute::delay_time);
+  const auto stamp = in_ms(attribute::event_timestamp).value_or(0);
+  const auto by_arrival = std::max<unix_ms>(out.received - delay.value_or(0), 1);
+  const auto clock = hash_bytes(&out.from, sizeof out.from, out.gateway);
+  out.when = stamp != 0 ? std::max<unix_ms>(clocks.time_of(clock, {stamp, out.received, delay}), 1) : by_arrival;
+  out.blur = stamp == 0 && delay.value_or(0) != 0 ? second_ms : 0;
+  out.clock_offset = by_arrival - out.when;
   if (out.status == status::start)
     out.began = out.when;
-  else if (const auto age = asked.number(attribute::session_time))
-    out.began = std::max<unix_ms>(out.when - (second_ms * *age), 1);
-  out.interval = second_ms * asked.number(attribute::interim_interval).value_or(0);
+  else if (const auto age = in_ms(attribute::session_time))
+    out.began = std::max<unix_ms>(out.when - *age, 1);
+  out.interval = in_ms(attribute::interim_interval).value_or(0);
 }
 
 /// A service names its session by Cisco's attribute, by Acct-Multi-Session-Id, or before a colon in its own id. The
-/// last two also occur in sessions of their own.
-void read_parents(const request& asked, report& out) {
+/// last two also occur in sessions of their own. @return false if it is a service for certain.
+bool read_parents(const request& asked, report& out) {
   const auto id = text_in(asked.text(attribute::session_id)), linked = text_in(asked.text(attribute::multi_session_id));
   const auto parent = text_in(asked.parent_session());
   out.session = hash_text(id);
-  out.is_of_service =
-      (!parent.empty() && parent != id) || (!linked.empty() && id.starts_with(std::string{linked} + ':'));
   for (const auto other : {linked, id.substr(0, id.find(':')), id.substr(0, id.rfind(':'))})
-    if (!other.empty() && other != id)
+    if (!other.empty() && other != id && !std::ranges::contains(out.possible_parents, hash_text(other)))
       out.possible_parents.push_back(hash_text(other));
+  return (parent.empty() || parent == id) && (linked.empty() || !id.starts_with(std::string{linked} + ':'));
+}
+
+std::optional<std::vector<std::string>> sets_of(const request& asked, const accounting_rules& rules) {
+  std::optional<std::set<std::string>> named;
+  for (const auto& [type, value] : asked.attributes) {
+    if (type != rules.set_attribute)
+      continue;
+    auto& sets = named ? *named : named.emplace();
+    if (std::ranges::contains(rules.sets, text_in(value)))
+      sets.emplace(text_in(value));
+  }
+  return named.transform([](const auto& all) { return std::vector<std::string>(all.begin(), all.end()); });
 }
 
 } // namespace
 
-report report_of(const request& asked, const radius_config& config, unix_ms now) {
+std::optional<report> report_of(const request& asked, const accounting_rules& rules, gateway_clocks& clocks,
+                                unix_ms now) {
+  const auto port = asked.text(attribute::nas_port);
   report out{.status = asked.status_type,
              .gateway = gateway_of(asked),
              .packet = hash_text(asked.authenticator),
+             .from = origin_of(asked),
+             .user = hash_if_any(members::name_rule{}.fold(text_in(asked.text(attribute::user_name)))),
+             .port = hash_if_any(port.empty() ? text_in(asked.text(attribute::nas_port_id)) : port),
              .received = now,
-             .label = label_in(asked.text(config.label_attribute)),
-             .addresses = asked.addresses,
+             .label = label_in(asked.text(rules.label_attribute)),
+             .sets = sets_of(asked, rules),
              .rates = rates_of(asked)};
-  read_times(asked, out);
-  read_parents(asked, out);
-  for (const auto& [type, value] : asked.attributes) {
-    if (type != config.set_attribute)
-      continue;
-    auto& sets = out.sets ? *out.sets : out.sets.emplace();
-    if (std::ranges::contains(config.sets, text_in(value)))
-      sets.emplace(text_in(value));
-  }
+  const bool is_of_session = out.status >= status::start && out.status <= status::interim;
+  if (!out.is_of_restart() && !(is_of_session && read_parents(asked, out)))
+    return std::nullopt;
+  read_times(asked, clocks, out);
+  for (const auto& [type, address] : asked.addresses)
+    out.addresses.push_back({type, address});
   return out;
 }
 

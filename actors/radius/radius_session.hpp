@@ -1,5 +1,6 @@
 #pragma once
-// One session of one gateway: all that its requests have said, whichever came first and however often.
+// One session of one gateway: all that its requests have said, whichever came first and however often. Its JSON is its
+// row (docs/formats.md).
 //
 // Of each value the latest word counts, by the time of the event. Threading: a plain value.
 
@@ -17,7 +18,6 @@ struct address_span {
 
   bool operator==(const address_span&) const = default;
 };
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(address_span, type, first, last)
 
 struct session {
   /// More are not taken.
@@ -25,16 +25,16 @@ struct session {
 
   /// As tenure::serial; 0: no request has come.
   unix_ms serial = 0;
-  /// `ended` is 0 while it lasts. `latest` is of its last event, and `heard` when that came, by this node's clock.
+  /// `ended` is 0 while it lasts. `latest` is of its last event, and `heard` when its last request came.
   unix_ms began = 0, ended = 0, latest = 0, heard = 0;
-  /// It was ended for its silence, so a later request revives it.
+  /// It has ended without a Stop, for its silence or with a restart of its gateway. So a later request revives it.
   bool has_expired = false;
   /// report::packet of its Start; 0: none has come.
   std::uint64_t start = 0;
   /// Between its last two events, and of its Interim-Updates if that is known.
   unix_ms last_gap = 0, interval = 0;
   std::string label{};
-  std::set<std::string> sets{};
+  std::vector<std::string> sets{};
   members::rate_plan plan{};
   /// When these were said; 0: never.
   unix_ms label_at = 0, sets_at = 0, plan_at = 0;
@@ -42,19 +42,28 @@ struct session {
   /// Of the last request that named rates, and when that was.
   std::string rate_problem{};
   unix_ms rate_problem_at = 0;
+  /// As of report. The sender is not known once there have been two.
+  origin from{};
+  std::uint64_t user = 0, port = 0;
+  /// When it began by the arrival of its last request, and without the gateway's clock; 0: that is not known.
+  unix_ms began_by_arrival = 0;
 
+  [[nodiscard]] bool has(const ip_prefix& address) const { return addresses.contains(to_string(address)); }
+  /// False if the request, which has this session's id, is of another subscriber or another gateway.
+  [[nodiscard]] bool is_meant_by(const report& said, const members::name_rule& names) const;
+  /// Mends the times of a request that is of this session, and seems not to be because a clock has jumped.
+  void align(report& said) const noexcept;
   /// The request is of a later session that has the same id, as after a gateway's restart.
   [[nodiscard]] bool is_followed_by(const report& said) const noexcept;
   /// REQUIRES: not is_followed_by(said).
-  void take(const report& said);
+  void take(const report& said, const members::name_rule& names);
+  /// None of its times stays later than this. For those by a clock of ours that was ahead.
+  void set_back(unix_ms to) noexcept;
   void end_at(unix_ms when) noexcept;
   /// One for each address. @param source as of tenure.
-  [[nodiscard]] std::vector<claim> claims(std::uint64_t source, const radius_config& config) const;
+  [[nodiscard]] std::vector<claim> claims(std::uint64_t source, const accounting_rules& rules) const;
 
   bool operator==(const session&) const = default;
 };
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(session, serial, began, ended, latest, heard, has_expired, start,
-                                                last_gap, interval, label, sets, plan, label_at, sets_at, plan_at,
-                                                addresses, rate_problem, rate_problem_at)
 
 } // namespace glocal::actors::radius

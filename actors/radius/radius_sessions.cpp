@@ -10,26 +10,14 @@
 namespace glocal::actors::radius {
 namespace {
 
-constexpr std::string_view all_sessions = "radius/";
-
-std::string sessions_of(std::uint64_t gateway) {
-  return fmt::format("{}{:016x}/", all_sessions, gateway);
-}
-
-std::string session_key(std::uint64_t gateway, std::uint64_t session) {
-  return fmt::format("{}{:016x}", sessions_of(gateway), session);
-}
-
-std::string gateway_key(std::uint64_t gateway) {
-  return fmt::format("gateway/{:016x}", gateway);
-}
-
 std::uint64_t source_of(const std::string& key) {
   return hash_text(key) | 1;
 }
 
-session session_in(const std::optional<store::entry>& row) {
-  return row ? value_in<session>(row->value).value_or(session{}) : session{};
+void require_few_session_races(int lost) {
+  constexpr int most = 20;
+  if (lost >= most)
+    throw set_error{set_error::kind::unavailable, "other nodes kept changing the same sessions"};
 }
 
 /// With its subscriber; empty if it has none, or has ended.
@@ -40,168 +28,207 @@ std::string rate_problem_of(const session& its) {
   return fmt::format("{}: {}", its.label.empty() ? address : its.label, its.rate_problem);
 }
 
-/// The gateway has started anew then. A session of the same second came afterwards.
+/// The gateway has started anew then. A session of the same second came afterwards. One that goes on all the same is of
+/// another gateway, which nothing told apart.
 void follow_restart(session& of, unix_ms when) {
   if (of.serial != 0 && of.began < when && of.latest <= when) {
+    of.has_expired |= of.ended == 0;
     of.end_at(when);
-    of.has_expired = false;
   }
+}
+
+unix_ms last_restart(const session_rows& rows, const report& said, unix_ms now) {
+  unix_ms out = 0;
+  for (const auto& key : session_keys::of_restart(said))
+    if (const auto when = rows.restart_at(key); !is_ahead(when, now))
+      out = std::max(out, when);
+  return out;
+}
+
+std::vector<std::string> parent_keys(const report& said) {
+  std::vector<std::string> out;
+  for (const auto id : said.possible_parents)
+    out.append_range(session_keys::of(said, id));
+  return out;
+}
+
+/// A service repeats the addresses of the session that it is linked to, which stay that session's. A linked session
+/// that brings others, as a host of a subscriber does, holds those itself.
+void leave_out_parents_addresses(report& said, const session_rows& rows) {
+  for (const auto& key : parent_keys(said))
+    if (const auto& parent = rows.at(key);
+        parent.ended == 0 || said.when <= parent.ended + rounding_ms || said.status == status::stop)
+      std::erase_if(said.addresses, [&](const named_address& each) { return parent.has(each.prefix); });
 }
 
 } // namespace
 
-void session_book::record(std::span<const request> requests, unix_ms now) {
+void session_book::record(std::span<const report> reports, unix_ms now) {
   if (!is_migrated_) {
-    migrate_holders(holders_.rows());
+    migrate_holders(rows());
     is_migrated_ = true;
   }
-  std::vector<report> reports;
-  for (const auto& asked : requests) {
-    if (asked.status_type == status::on || asked.status_type == status::off) {
-      take(std::exchange(reports, {}));
-      restart(report_of(asked, config_, now));
-    } else if (asked.status_type >= status::start && asked.status_type <= status::interim) {
-      reports.push_back(report_of(asked, config_, now));
-    }
+  while (!reports.empty()) {
+    const auto count =
+        static_cast<std::size_t>(std::ranges::find_if(reports, &report::is_of_restart) - reports.begin());
+    if (count == 0)
+      restart(reports.front(), now);
+    else
+      take(reports.first(count), now);
+    reports = reports.subspan(std::max<std::size_t>(count, 1));
   }
-  take(reports);
 }
 
-std::map<std::string, std::vector<const report*>> session_book::by_session(std::span<const report> reports) const {
-  std::set<std::string> known;
-  store::batch reads;
-  for (const auto& said : reports) {
-    known.insert(session_key(said.gateway, said.session));
-    for (const auto parent : said.possible_parents)
-      reads.emplace_back(store::get_op{store::table::sets, session_key(said.gateway, parent)});
-  }
-  for (const auto& result : holders_.rows().execute_all(std::move(reads)))
-    if (result.found)
-      known.insert(result.found->key);
-  std::map<std::string, std::vector<const report*>> out;
+void session_book::take(std::span<const report> reports, unix_ms now) {
+  // Each with the key of its session, once that is known.
+  std::vector<std::pair<const report*, std::string>> left;
   for (const auto& said : reports)
-    if (!said.is_of_service && std::ranges::none_of(said.possible_parents, [&](auto parent) {
-          return known.contains(session_key(said.gateway, parent));
-        }))
-      out[session_key(said.gateway, said.session)].push_back(&said);
-  return out;
-}
-
-std::map<std::uint64_t, unix_ms> session_book::restarts_of(std::span<const report> reports) const {
-  const auto gateways = reports | std::views::transform(&report::gateway) | std::ranges::to<std::set>();
-  store::batch reads;
-  for (const auto gateway : gateways)
-    reads.emplace_back(store::get_op{store::table::sets, gateway_key(gateway)});
-  std::map<std::uint64_t, unix_ms> out;
-  for (const auto& [gateway, result] : std::views::zip(gateways, holders_.rows().execute_all(std::move(reads))))
-    out[gateway] = result.found ? value_in<unix_ms>(result.found->value).value_or(0) : 0;
-  return out;
-}
-
-void session_book::take(std::span<const report> reports) {
-  const auto said_of = by_session(reports);
-  const auto restarts = restarts_of(reports);
-  auto keys = said_of | std::views::keys | std::ranges::to<std::vector>();
-  std::ranges::sort(keys, {}, [&](const auto& key) { return said_of.at(key).front(); });
-  change(std::move(keys), [&](const std::string& key, session& its, std::vector<claim>& claims) {
-    for (const auto* said : said_of.at(key)) {
-      if (its.is_followed_by(*said)) {
-        its.end_at(said->began.value_or(said->when));
-        claims.append_range(std::exchange(its, {}).claims(source_of(key), config_));
-      }
-      its.take(*said);
-      follow_restart(its, restarts.at(said->gateway));
+    left.emplace_back(&said, std::string{});
+  for (int race = 0; !left.empty(); require_few_session_races(race++)) {
+    std::set<std::string> keys;
+    for (const auto* said : left | std::views::keys) {
+      keys.insert_range(session_keys::of(*said, said->session));
+      keys.insert_range(session_keys::of_restart(*said));
+      keys.insert_range(parent_keys(*said));
     }
-    return said_of.at(key).back()->clock_offset;
-  });
+    session_rows changed{rows(), keys};
+    std::vector<claim> regained;
+    for (auto& [said, key] : left)
+      key = take(*said, changed, regained, now);
+    const auto lost = commit(changed, std::move(regained), now);
+    std::erase_if(left, [&](const auto& each) { return !lost.contains(each.second); });
+  }
 }
 
-void session_book::restart(const report& said) {
-  const auto& rows = holders_.rows();
-  if (said.when > restarts_of({&said, 1}).at(said.gateway))
-    (void)rows.execute({store::put_op{store::table::sets, gateway_key(said.gateway), std::to_string(said.when), 0}});
-  rows.scan(sessions_of(said.gateway), [&](const std::vector<store::entry>& page) {
-    std::vector<std::string> open;
+std::string session_book::take(report said, session_rows& rows, std::vector<claim>& regained, unix_ms now) const {
+  const auto [first, own] = session_keys::of(said, said.session);
+  auto key = rows.at(own).serial == 0 && rows.at(first).is_meant_by(said, rules_.names) ? first : own;
+  const bool had_addresses = !said.addresses.empty();
+  leave_out_parents_addresses(said, rows);
+  if (had_addresses && said.addresses.empty() && rows.at(key).serial == 0)
+    return key;
+
+  auto& row = rows.edit(key);
+  auto& its = row.after;
+  row.clock_offset = said.clock_offset;
+  if (is_ahead(its.latest, now))
+    its.set_back(said.began.value_or(said.when) - (said.status == status::start ? arrival_rounding_ms : 0));
+  its.align(said);
+  if (its.is_followed_by(said)) {
+    its.end_at(said.began.value_or(said.when));
+    row.replaced.append_range(std::exchange(its, {}).claims(source_of(key), rules_));
+  }
+  its.take(said, rules_.names);
+  follow_restart(its, last_restart(rows, said, now));
+
+  // A service whose requests came before its session's has taken the address.
+  if (said.status == status::stop)
+    for (const auto& parent : parent_keys(said))
+      for (auto& each : rows.at(parent).claims(source_of(parent), rules_))
+        if (each.held.is_open() && its.has(each.address)) {
+          each.confirmed = std::max(each.confirmed, its.ended);
+          each.is_first = each.is_news = false;
+          regained.push_back(std::move(each));
+        }
+  return key;
+}
+
+void session_book::restart(const report& said, unix_ms now) {
+  const auto keys = session_keys::of_restart(said);
+  if (said.when > last_restart({rows(), {keys.begin(), keys.end()}}, said, now))
+    (void)rows().execute({store::put_op{store::table::sets, keys.back(), fields::to_json(said.when), 0}});
+  rows().scan(session_keys::of_gateway(said.gateway), [&](const std::vector<store::entry>& page) {
+    std::set<std::string> open;
     for (const auto& row : page)
-      if (session_in(row).ended == 0)
-        open.push_back(row.key);
-    change(std::move(open), [&](const std::string&, session& its, std::vector<claim>&) {
-      follow_restart(its, said.when);
-      its.heard = its.ended != 0 ? said.received : its.heard;
-      return said.clock_offset;
+      if (const auto its = row_in<session>(row.value); its && its->ended == 0 && its->from.may_be(said.from))
+        open.insert(row.key);
+    change(std::move(open), now, [&](session_rows::row& row) {
+      if (is_ahead(row.after.latest, now))
+        row.after.set_back(said.when - 1);
+      follow_restart(row.after, said.when);
+      if (row.after.ended != 0)
+        row.after.heard = std::max(row.after.heard, said.received);
+      row.clock_offset = said.clock_offset;
     });
   });
 }
 
-void session_book::expire(unix_ms now) {
+unix_ms session_book::interval_of(const session& its) const noexcept {
+  return rules_.interim_interval.count() != 0 ? rules_.interim_interval.count() : its.interval;
+}
+
+bool session_book::is_silent(const session& its, period listened) const noexcept {
   constexpr int missed_interims = 3;
-  const auto interval_of = [&](const session& its) {
-    return config_.interim_interval.count() != 0 ? config_.interim_interval.count() : its.interval;
-  };
+  const auto interval = interval_of(its);
   // Half an interval more, as the third may be late.
-  const auto is_silent = [&](const session& its) {
-    return its.serial != 0 && its.ended == 0 && interval_of(its) != 0 &&
-           now - std::max(its.heard, opened_) > (missed_interims * interval_of(its)) + (interval_of(its) / 2);
-  };
-  holders_.rows().scan(all_sessions, [&](const std::vector<store::entry>& page) {
-    std::vector<std::string> silent;
+  return its.serial != 0 && its.ended == 0 && interval != 0 &&
+         listened.now - std::max(its.heard, listened.since) > (missed_interims * interval) + (interval / 2);
+}
+
+std::vector<std::string> session_book::sweep(period listened) {
+  std::vector<std::string> silent;
+  rows().scan(session_keys::all, [&](const std::vector<store::entry>& page) {
     store::batch erasures;
     for (const auto& row : page) {
-      const auto its = session_in(row);
+      const auto its = row_in<session>(row.value).value_or(session{});
       problems_.note(row.key, rate_problem_of(its));
-      if (is_silent(its))
+      if (is_silent(its, listened))
         silent.push_back(row.key);
-      else if ((its.ended != 0 || its.serial == 0) && std::chrono::milliseconds{now - its.heard} > ended_kept)
+      else if ((its.ended != 0 || its.serial == 0) &&
+               std::chrono::milliseconds{listened.now - std::max(its.heard, listened.since)} > ended_kept)
         erasures.emplace_back(store::erase_op{store::table::sets, row.key, row.version});
     }
-    (void)holders_.rows().execute_all(std::move(erasures));
-    change(std::move(silent), [&](const std::string&, session& its, std::vector<claim>&) {
-      if (is_silent(its)) {
-        its.end_at(its.latest + interval_of(its));
-        its.has_expired = true;
-        its.heard = now;
-      }
-      return unix_ms{0};
-    });
+    (void)rows().execute_all(std::move(erasures));
+  });
+  return silent;
+}
+
+void session_book::expire(const std::vector<std::string>& keys, period listened) {
+  change({keys.begin(), keys.end()}, 0, [&](session_rows::row& row) {
+    if (auto& its = row.after; is_silent(its, listened)) {
+      its.end_at(its.latest + interval_of(its));
+      its.has_expired = true;
+      its.heard = listened.now;
+    }
   });
 }
 
-void session_book::change(std::vector<std::string> keys, const edit& what) {
-  constexpr int most_session_races = 20;
-  const auto& rows = holders_.rows();
-  for (int race = 0; !keys.empty(); ++race) {
-    if (race == most_session_races)
-      throw set_error{set_error::kind::unavailable, "other nodes kept changing the same sessions"};
-    store::batch reads, writes;
+void session_book::change(std::set<std::string> keys, unix_ms now,
+                          const std::function<void(session_rows::row&)>& edit) {
+  for (int race = 0; !keys.empty(); require_few_session_races(race++)) {
+    session_rows changed{rows(), keys};
     for (const auto& key : keys)
-      reads.emplace_back(store::get_op{store::table::sets, key});
-    std::vector<claim> claims;
-    std::vector<std::string> written;
-    for (const auto& [key, read] : std::views::zip(keys, rows.execute_all(std::move(reads)))) {
-      const auto before = session_in(read.found);
-      auto after = before;
-      const auto clock_offset = what(key, after, claims);
-      const auto former = before.claims(source_of(key), config_);
-      for (auto& each : after.claims(source_of(key), config_)) {
-        const auto known = std::ranges::find(former, each.address, &claim::address);
-        each.is_first = known == former.end() || after.serial != before.serial;
-        each.is_news = each.is_first || known->held != each.held;
-        each.clock_offset = clock_offset;
-        claims.push_back(std::move(each));
-      }
-      problems_.note(key, rate_problem_of(after));
-      if (after == before)
-        continue;
-      writes.emplace_back(store::compare_and_set_op{store::table::sets, key, nlohmann::json(after).dump(),
-                                                    read.found ? read.found->version : 0, 0});
-      written.push_back(key);
-    }
-    holders_.take(claims, config_.tenant);
-    keys.clear();
-    for (const auto& [key, result] : std::views::zip(written, rows.execute_all(std::move(writes))))
-      if (!result.ok())
-        keys.push_back(key);
+      edit(changed.edit(key));
+    keys = commit(changed, {}, now);
   }
+}
+
+std::set<std::string> session_book::commit(const session_rows& changed, std::vector<claim> regained, unix_ms now) {
+  std::vector<claim> claims;
+  for (const auto* edited : changed.edited()) {
+    const auto& [key, row] = *edited;
+    claims.append_range(row.replaced);
+    const auto former = row.before.claims(source_of(key), rules_);
+    for (auto& each : row.after.claims(source_of(key), rules_)) {
+      const auto known = std::ranges::find(former, each.address, &claim::address);
+      each.is_first = known == former.end() || row.after.serial != row.before.serial;
+      each.is_news = each.is_first || known->held != each.held;
+      each.clock_offset = row.clock_offset;
+      claims.push_back(std::move(each));
+    }
+    problems_.note(key, rate_problem_of(row.after));
+  }
+  // Not of one that has ended by a later request of the same call.
+  std::erase_if(regained, [&](const claim& each) {
+    return std::ranges::any_of(claims, [&](const claim& own) {
+      return own.held.source == each.held.source && own.address == each.address && !own.held.is_open();
+    });
+  });
+  claims.append_range(regained);
+  for (auto& each : claims)
+    each.taken = now;
+  holders_->take(claims, rules_.tenant);
+  return changed.write(rows());
 }
 
 } // namespace glocal::actors::radius

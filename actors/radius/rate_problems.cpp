@@ -12,14 +12,15 @@ void rate_problems::note(const std::string& session, const std::string& problem)
     log_.write(session, "RADIUS accounting of " + problem);
 }
 
-std::optional<api::radius_rate_problems> rate_problems::summary() const {
+std::size_t rate_problems::sessions() const {
+  const std::scoped_lock lock{mutex_};
+  return by_session_.size();
+}
+
+std::vector<std::string> rate_problems::examples() const {
   constexpr std::size_t most_examples = 3;
   const std::scoped_lock lock{mutex_};
-  if (by_session_.empty())
-    return std::nullopt;
-  return api::radius_rate_problems{by_session_.size(), by_session_ | std::views::values |
-                                                           std::views::take(most_examples) |
-                                                           std::ranges::to<std::vector>()};
+  return by_session_ | std::views::values | std::views::take(most_examples) | std::ranges::to<std::vector>();
 }
 
 } // namespace glocal::actors::radius

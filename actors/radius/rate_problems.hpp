@@ -3,10 +3,10 @@
 //
 // Threading: thread-safe.
 
-#include "node/answers/status.hpp"
-#include "node/refusals.hpp"
+#include "runtime/tcp/bounded_log.hpp"
 
 #include <map>
+#include <vector>
 
 namespace glocal::actors::radius {
 
@@ -14,13 +14,14 @@ class rate_problems {
 public:
   /// @param session its key. @param problem for people; empty: it has none, or has ended.
   void note(const std::string& session, const std::string& problem);
-  /// Nothing if no session has one.
-  [[nodiscard]] std::optional<api::radius_rate_problems> summary() const;
+  [[nodiscard]] std::size_t sessions() const;
+  /// A few of them.
+  [[nodiscard]] std::vector<std::string> examples() const;
 
 private:
   mutable std::mutex mutex_;
   std::map<std::string, std::string> by_session_;
-  bounded_log log_{spdlog::level::warn, "unusable rates from RADIUS"};
+  runtime::bounded_log log_{spdlog::level::warn, "unusable rates from RADIUS"};
 };
 
 } // namespace glocal::actors::radius

@@ -6,6 +6,8 @@ namespace glocal::actors {
 
 bool prevails(const claim& next, const holder& present, members::name_rule names) {
   const auto &its = next.held, &known = present.held;
+  if (is_ahead(std::max(present.confirmed, known.until), next.taken) && !its.is_lease())
+    return its.is_open() || its.source == known.source;
   if (its.source == known.source)
     return !its.is_open() || known.is_open() || next.confirmed >= known.until;
   if (its.is_open() && known.is_open() && its.is_lease() != known.is_lease())

@@ -2,7 +2,7 @@
 // Who holds an address, and the rule by which one holder follows another. The outcome does not depend on the order in
 // which gateways' reports come.
 //
-// Times are milliseconds since 1970, by the gateways' clocks. Threading: plain values and pure functions.
+// Times are milliseconds since 1970, by the cluster's clock. Threading: plain values and pure functions.
 
 #include "actors/members/name_rule.hpp"
 #include "actors/members/rate_plan.hpp"
@@ -26,6 +26,11 @@ using unix_ms = std::int64_t;
 /// For the question whether something has expired.
 [[nodiscard]] inline unix_ms unix_passed() {
   return std::chrono::floor<std::chrono::milliseconds>(cluster_clock::passed()).time_since_epoch().count();
+}
+
+/// Whether a stored time can only be by a clock that has been set back since. @param now 0: it is not known.
+[[nodiscard]] constexpr bool is_ahead(unix_ms stored, unix_ms now) noexcept {
+  return now != 0 && std::chrono::milliseconds{stored - now} > clock_tolerance;
 }
 
 /// One subscriber's time with one address.
@@ -55,9 +60,11 @@ struct claim {
   bool guesses_sets = false;
   /// It has not claimed the address before; `held` is not what it has said last.
   bool is_first = true, is_news = true;
-  /// How far this node's clock is ahead of the gateway's.
+  /// How much later than its times say the session's last request came.
   unix_ms clock_offset = 0;
   members::rate_plan plan{};
+  /// When it is given to the ledger; 0: that is not known.
+  unix_ms taken = 0;
 };
 
 /// The latest tenure of an address, also when that has ended.

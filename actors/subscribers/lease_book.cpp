@@ -16,7 +16,14 @@ struct granted_lease {
   seen_lease last;
   /// Of the first of its grants in a row.
   unix_ms since = 0;
+  /// Its holder, if that is not the label of `last`.
+  std::optional<std::string> name{};
 
+  [[nodiscard]] const std::string& holder() const noexcept { return name ? *name : last.label; }
+  /// 0.3.0 has stored no remote ids.
+  [[nodiscard]] bool goes_on_with(const seen_lease& next) const {
+    return last.label == next.label || (!last.circuit && last.label == next.circuit);
+  }
   [[nodiscard]] std::string key() const { return fmt::format("{}{}/{}", all_granted, last.tenant, last.address); }
 };
 
@@ -26,11 +33,11 @@ public:
   void add(const granted_lease& lease, unix_ms until, bool is_first) {
     const auto& seen = lease.last;
     const auto address = parse_prefix(seen.address);
-    if (!address || !members::parse_member("any", seen.label))
+    if (!address || !members::parse_member("any", lease.holder()))
       return;
     by_tenant_[seen.tenant].push_back(
         {.address = *address,
-         .held = {hash_text(seen.label) << 2 | 2, lease.since, seen.label, lease.since, until},
+         .held = {hash_text(lease.holder()) << 2 | 2, lease.since, lease.holder(), lease.since, until},
          .confirmed = seen.at,
          .is_first = is_first,
          .is_news = is_first || until != 0});
@@ -51,7 +58,7 @@ store::put_op seen_lease::row() const {
           fields::to_json(*this), 0};
 }
 
-void take_leases(holder_ledger& holders) {
+void take_leases(holder_ledger& holders, bool are_circuits_unique) {
   const auto& rows = holders.rows();
   rows.scan(model::subscriber_keys::all_seen_leases, [&](const std::vector<store::entry>& page) {
     std::vector<granted_lease> leases;
@@ -65,10 +72,14 @@ void take_leases(holder_ledger& holders) {
     for (const auto& [next, read] : std::views::zip(leases, rows.execute_all(std::move(reads)))) {
       const auto& seen = next.last;
       const auto known = read.found ? row_in<granted_lease>(read.found->value) : std::nullopt;
-      const bool goes_on = known && known->last.label == seen.label, is_taken_back = seen.until == seen.at;
+      const bool goes_on = known && known->goes_on_with(seen), is_taken_back = seen.until == seen.at;
       if ((known && known->last.at > seen.at) || (is_taken_back && !goes_on))
         continue;
       next.since = goes_on ? known->since : seen.at;
+      if (goes_on && known->holder() != seen.label)
+        next.name = known->holder();
+      else if (!goes_on && are_circuits_unique)
+        next.name = seen.circuit;
       claims.add(next, is_taken_back ? seen.at : 0, !goes_on);
       writes.emplace_back(store::compare_and_set_op{store::table::sets, next.key(), fields::to_json(next),
                                                     read.found ? read.found->version : 0, 0});

@@ -14,12 +14,15 @@ struct seen_lease {
   std::string address, label;
   /// By the edge's clock. `until` is 0 if the relay can't know it, and `at` if the lease is taken back.
   unix_ms at = 0, until = 0;
+  /// The circuit id alone, if the label also has a remote id.
+  std::optional<std::string> circuit{};
 
   [[nodiscard]] store::put_op row() const;
 };
 
 /// Cost: a scan of what the edges have left since the last call.
-void take_leases(holder_ledger& holders);
+/// @param are_circuits_unique a new lease's holder is its circuit id alone. One that goes on keeps its holder's name.
+void take_leases(holder_ledger& holders, bool are_circuits_unique = false);
 /// Cost: a scan of all leases.
 void expire_leases(holder_ledger& holders, unix_ms now);
 

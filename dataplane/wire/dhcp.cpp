@@ -68,6 +68,10 @@ byte_view option(byte_view message, std::uint8_t code) noexcept {
   return value_of(options_of(message), code);
 }
 
+byte_view remote_id(byte_view message) noexcept {
+  return value_of(option(message, agent_option), remote_code);
+}
+
 std::string_view circuit_id(byte_view message) noexcept {
   const auto value = value_of(option(message, agent_option), circuit_code);
   return {reinterpret_cast<const char*>(value.data()), value.size()};

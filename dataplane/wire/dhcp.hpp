@@ -19,6 +19,7 @@ inline constexpr std::uint8_t agent_option = 82;
 [[nodiscard]] byte_view option(byte_view message, std::uint8_t code) noexcept;
 /// Of its agent option; empty if it has none.
 [[nodiscard]] std::string_view circuit_id(byte_view message) noexcept;
+[[nodiscard]] byte_view remote_id(byte_view message) noexcept;
 
 /// Gives a client's request the circuit's id, and its MAC address as the remote id. It stays as it is if an access node
 /// or another relay has handled it, if it is malformed, or if it would exceed `mtu`. REQUIRES: it is UDP in IPv4.

@@ -247,9 +247,13 @@ inline constexpr struct metric_family_table {
                                                "How long the log has been waiting for its disk or for RocksDB, or 0.",
                                                "It grows while the disk hangs."};
 
-  metric_family radius_requests{
-      "glocal_radius_requests_total", counter, "outcome", "RADIUS accounting packets, by what became of them.",
-      "The outcomes are recorded, wrong_secret, malformed and failed. It has no label `node`."};
+  metric_family radius_requests{"glocal_radius_requests_total", counter, "outcome",
+                                "RADIUS accounting packets, by what became of them.",
+                                "The outcomes are recorded, deferred (kept on the disk for the store), wrong_secret, "
+                                "malformed and failed. It has "
+                                "no label `node`."};
+  metric_family radius_backlog{"glocal_radius_backlog_requests", gauge, "",
+                               "RADIUS requests that are answered, and wait on the disk for the store."};
   metric_family lisp_received{"glocal_lisp_received_total", counter, "type",
                               "LISP control messages received, by type."};
   metric_family lisp_sent{"glocal_lisp_sent_total", counter, "type", "LISP control messages sent, by type."};

@@ -202,6 +202,16 @@ struct radius_rate_problems {
   std::vector<std::string> examples{};
 };
 
+/// RADIUS requests that the store has not taken.
+struct radius_backlog {
+  /// Those that wait on the node's disk, and the age of the oldest.
+  std::uint64_t requests = 0, age_s = 0;
+  /// For people; empty if that has not failed. While both do, gateways get no answer.
+  std::string store_problem{}, disk_problem{};
+  /// They do not know which addresses have a new holder.
+  std::vector<std::string> untold_edges{};
+};
+
 struct node_status {
   std::string node{};
   bool ready = false;
@@ -220,6 +230,8 @@ struct node_status {
   /// At a MANO node: what the version of a node keeps from working. Nothing if there is none.
   std::optional<std::vector<std::string>> version_problems{};
   std::optional<radius_rate_problems> unusable_rates{};
+  /// Nothing while none waits, and the disk has not failed.
+  std::optional<radius_backlog> accounting_backlog{};
   std::optional<edge_role_status> edge{};
   std::optional<store_role_status> store{};
   std::optional<mano_role_status> mano{};

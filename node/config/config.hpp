@@ -164,6 +164,8 @@ struct radius_config {
   std::chrono::milliseconds interim_interval{0};
   /// For how long it is kept who held an address.
   std::uint32_t history_days = 365;
+  /// Of the requests that wait on the disk for the store.
+  std::uint32_t backlog_mib = 256;
 };
 
 /// The OpenFlow switch that has an edge's underlay ports, attachments and arms.
@@ -401,6 +403,8 @@ struct subscriber_settings {
   std::string time_zone = "UTC";
   /// Those that subscribers' records may name.
   std::vector<std::string> sites{};
+  /// A lease's label is then its circuit id alone.
+  bool has_unique_circuit_ids = false;
 };
 
 struct cluster_config {

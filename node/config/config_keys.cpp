@@ -590,6 +590,8 @@ syntax<subscriber_settings> subscriber_keys() {
       {{"case_sensitive_names", &self::names,
         member<members::name_rule>(&members::name_rule::is_case_sensitive, boolean()),
         "Whether `Dave` and `dave` are two subscribers. After a change, load the records and the sets of names again."},
+       {"unique_circuit_ids", &self::has_unique_circuit_ids, boolean(),
+        "No two access nodes use the same circuit id, so the label of a DHCP lease needs no remote id."},
        {"time_zone", &self::time_zone, time_zone_name(),
         "In which the hours, days and months of [usage](subscribers.md#usage) begin, such as `Europe/Berlin`."},
        {"sites", &self::sites, list_of(text()), "The sites that subscribers' records may name."}});
@@ -615,7 +617,7 @@ syntax<radius_config> radius_keys() {
                  {"secret_file", &self::secret_file, file_path(), "A file with the secret; mode 0600."},
                  {"sets", &self::sets,
                   non_empty(one_or_list_of(name()), "'sets' is empty", "name the sets that gateways may change"),
-                  "The sets that gateways may change.", required},
+                  "The sets that gateways may change.", if_absent("none")},
                  {"set_attribute", &self::set_attribute, attribute, "The attribute that names a session's sets."},
                  {"label_attribute", &self::label_attribute, attribute, "The attribute that becomes the label."},
                  {"default_set", &self::default_set, name(), "For sessions that name none of `sets`.",
@@ -626,6 +628,8 @@ syntax<radius_config> radius_keys() {
                   if_absent("as each session shows it")},
                  {"history_days", &self::history_days, number(1, 36'500),
                   "For how long it is kept who held an address."},
+                 {"backlog_mib", &self::backlog_mib, number(1, 4096),
+                  "The most that requests may take on the disk while they wait for the store; about 400 bytes each."},
              },
              exactly_one_of("secret", "secret_file"))
       .checked([](const yaml_field& in, self&) { check_one_secret(in, "'radius'"); });
@@ -712,7 +716,8 @@ syntax<node_config> node_keys() {
                  {"lisp", map_server, "Where its Map-Server listens.", if_absent("all addresses")},
                  {"api", &self::api, optional_of(api), "The HTTP API over TCP, beside the Unix socket."},
                  {"radius", &self::radius, optional_of(radius_keys()),
-                  "On a store or MANO node: [RADIUS accounting](subscribers.md#radius-accounting) fills sets."},
+                  "On a store or MANO node: [RADIUS accounting](subscribers.md#radius-accounting) says who holds "
+                  "addresses."},
                  {"set_memory_mib", &self::set_memory_mib, number(1, 1u << 24),
                   "What an edge's [sets](subscribers.md) may take together.", if_absent("its free memory")},
              })

@@ -18,6 +18,7 @@
 #include "node/api/set_api.hpp"
 #include "node/api/subscriber_api.hpp"
 #include "node/config/thread_sizing.hpp"
+#include "node/daemon/accounting_follower.hpp"
 #include "node/daemon/ending_watcher.hpp"
 #include "node/daemon/lisp_role.hpp"
 #include "node/daemon/nat_report.hpp"
@@ -331,6 +332,10 @@ child_list edge_role::children() {
       all.push_back(usage_child(node_, usage_));
     all.push_back(named_child(actors::edge_names::ending_watcher(node_.self.name), [this](caf::local_actor& edge) {
       return edge.spawn<ending_watcher>(node_.self.name, node_.config.flow.key, node_.client(), node_.directory);
+    }));
+    all.push_back(named_child(actors::radius::follower_name(node_.self.name), [this](caf::local_actor& edge) {
+      return edge.spawn<accounting_follower>(node_.self.name, std::weak_ptr<const set_followers>{sets_}, kept_->sets,
+                                             node_.directory);
     }));
     if (!routers_->all().empty())
       all.push_back(named_child(router_actor::name_at(node_.self.name), [this](caf::local_actor& edge) {

@@ -32,6 +32,7 @@ caf::behavior ending_watcher::make_behavior() {
                    [this](const store::watch_event& event) { follow(event); });
   return caf::message_handler{[this](runtime::tick_atom) { pass_on(); },
                               [this](runtime::sweep_atom) { publish_moves(); },
+                              [this](local_ending& own) { take(std::move(own.order)); },
                               [this](const actors::flows_taken& news) {
                                 if (moved_.empty()) // by then their rows name the new path
                                   delayed_send(this, between_endings, runtime::sweep_atom_v);
@@ -60,8 +61,12 @@ void ending_watcher::follow(const store::watch_event& event) {
   auto order = model::flow_ending::of(event.entry.value);
   if (!order)
     return note_error("table sets: ignoring the malformed row " + event.entry.key);
+  take(std::move(*order));
+}
+
+void ending_watcher::take(model::flow_ending order) {
   ++orders_;
-  recent_.emplace_back(clock().now(), std::move(*order));
+  recent_.emplace_back(clock().now(), std::move(order));
   if (++untold_ == 1)
     delayed_send(this, std::max<std::chrono::nanoseconds>(next_telling_ - clock().now(), {}), runtime::tick_atom_v);
 }

@@ -18,6 +18,11 @@
 
 namespace glocal::node {
 
+/// An order for this edge alone, which is not in the store.
+struct local_ending {
+  model::flow_ending order;
+};
+
 class ending_watcher : public runtime::observed_actor {
 public:
   ending_watcher(caf::actor_config& config, std::string node, dataplane::flow_projection flow_key,
@@ -28,6 +33,7 @@ public:
 
 private:
   void follow(const store::watch_event& event);
+  void take(model::flow_ending order);
   void pass_on();
   void publish_moves();
 
@@ -47,3 +53,5 @@ private:
 };
 
 } // namespace glocal::node
+
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::node::local_ending)

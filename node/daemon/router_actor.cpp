@@ -72,9 +72,9 @@ void router_actor::note_leases() {
   const auto at = actors::unix_now() - most_late_ms;
   for (const auto& router : routers_->all())
     for (auto& follower : router->followers())
-      for (const auto& [address, label, lifetime] : follower.take_leases()) {
+      for (const auto& [address, label, lifetime, circuit] : follower.take_leases()) {
         const auto until = lifetime ? at + std::chrono::milliseconds{*lifetime}.count() : 0;
-        auto row = actors::seen_lease{router->plan().tenant, to_string(address), label, at, until}.row();
+        auto row = actors::seen_lease{router->plan().tenant, to_string(address), label, at, until, circuit}.row();
         if (leases_.size() < most_unwritten || leases_.contains(row.key))
           leases_[row.key] = std::move(row.value);
       }

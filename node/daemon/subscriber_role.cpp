@@ -1,11 +1,13 @@
 #include "node/daemon/subscriber_role.hpp"
 
+#include "actors/radius/accountant.hpp"
 #include "actors/sets/chore_actor.hpp"
 #include "actors/sets/set_collector.hpp"
 #include "actors/subscribers/flow_endings.hpp"
 #include "actors/subscribers/lease_book.hpp"
 #include "actors/subscribers/retention_clock.hpp"
 #include "actors/subscribers/usage_rows.hpp"
+#include "base/os/secret_file.hpp"
 #include "node/api/nat_history.hpp"
 
 namespace glocal::node {
@@ -27,6 +29,19 @@ subscriber_role::subscriber_role(const node_context& node, caf::actor_system& sy
     : node_{node}, caller_{system, node.transport}, tools_{make_set_tools(caller_, node.config)} {}
 
 expected<void, std::string> subscriber_role::open() {
+  const auto& radius = node_.self.radius;
+  if (!radius)
+    return {};
+  auto secret = radius->secret_file.empty() ? radius->secret : read_secret_line(radius->secret_file);
+  if (!secret)
+    return unexpected{to_string(secret.error())};
+  auto socket = actors::radius::radius_socket::open(radius->listen.address, radius->listen.port, std::move(*secret));
+  if (!socket)
+    return unexpected{"RADIUS can't listen at " + to_string(radius->listen) + ": " + socket.error()};
+  radius_socket_ = std::move(*socket);
+  radius_backlog_ = std::make_shared<actors::radius::backlog>(node_.options.data_dir / (node_.self.name + ".radius"),
+                                                              std::uint64_t{radius->backlog_mib} << 20);
+  spdlog::info("RADIUS accounting listens at {}", to_string(radius->listen));
   return {};
 }
 
@@ -37,6 +52,8 @@ child_list subscriber_role::children() const {
   };
   if (std::ranges::any_of(node_.config.nodes, has_relay))
     out.push_back(lease_keeper());
+  if (radius_socket_)
+    out.append_range(accounting());
   return out;
 }
 
@@ -83,13 +100,39 @@ runtime::child_spec subscriber_role::history_upkeep() const {
   });
 }
 
+child_list subscriber_role::accounting() const {
+  namespace radius = actors::radius;
+  const auto& keys = node_.self.radius.value();
+  const radius::accounting_rules rules{.sets = keys.sets,
+                                       .default_set = keys.default_set,
+                                       .set_attribute = keys.set_attribute,
+                                       .label_attribute = keys.label_attribute,
+                                       .tenant = keys.tenant,
+                                       .interim_interval = keys.interim_interval,
+                                       .names = node_.config.subscribers.names};
+  std::vector<std::string> edges;
+  for (const auto& node : node_.config.nodes)
+    if (node.has(role::edge))
+      edges.push_back(node.name);
+  const auto accountant = [this, rules, edges](caf::local_actor& parent) {
+    auto holders = std::make_shared<actors::holder_ledger>(tools_.editor, tools_.claims->rules());
+    return parent.spawn<radius::accountant, caf::detached>(
+        radius::accountant::parts{rules, radius_socket_, radius_backlog_, std::move(holders), node_.transport, edges});
+  };
+  const auto listener = [this, rules](caf::local_actor& parent) {
+    return parent.spawn<radius::listener>(radius_socket_, rules, node_.directory);
+  };
+  return {named_child(radius::accountant_name, accountant), named_child(radius::listener_name, listener)};
+}
+
 runtime::child_spec subscriber_role::lease_keeper() const {
-  return chores_child("subscribers/leases", [tools = tools_] {
-    const auto holders = std::make_shared<actors::holder_ledger>(tools.editor, tools.claims->rules());
-    return std::vector<actors::chore>{
-        {"new leases", 1s, [holders] { actors::take_leases(*holders); }},
-        {"expired leases", 30s, [holders] { actors::expire_leases(*holders, actors::unix_passed()); }}};
-  });
+  return chores_child(
+      "subscribers/leases", [tools = tools_, are_unique = node_.config.subscribers.has_unique_circuit_ids] {
+        const auto holders = std::make_shared<actors::holder_ledger>(tools.editor, tools.claims->rules());
+        return std::vector<actors::chore>{
+            {"new leases", 1s, [holders, are_unique] { actors::take_leases(*holders, are_unique); }},
+            {"expired leases", 30s, [holders] { actors::expire_leases(*holders, actors::unix_passed()); }}};
+      });
 }
 
 } // namespace glocal::node

@@ -3,6 +3,8 @@
 //
 // Threading: it is made and opened before the actors start, and outlives them.
 
+#include "actors/radius/backlog.hpp"
+#include "actors/radius/radius_socket.hpp"
 #include "node/api/set_api.hpp"
 #include "node/daemon/node_context.hpp"
 
@@ -23,10 +25,14 @@ private:
   [[nodiscard]] runtime::child_spec set_upkeep() const;
   [[nodiscard]] runtime::child_spec history_upkeep() const;
   [[nodiscard]] runtime::child_spec lease_keeper() const;
+  [[nodiscard]] child_list accounting() const;
 
   const node_context& node_;
   const store_caller caller_;
   const set_tools tools_;
+  /// Null at a node without `radius`.
+  std::shared_ptr<const actors::radius::radius_socket> radius_socket_;
+  std::shared_ptr<actors::radius::backlog> radius_backlog_;
 };
 
 } // namespace glocal::node

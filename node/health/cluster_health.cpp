@@ -198,6 +198,23 @@ private:
            "It drops the new flows that come to it, until it has read the services and sets.");
   }
 
+  void judge_backlog(const std::string& name, const api::radius_backlog& backlog) {
+    if (!backlog.disk_problem.empty())
+      add({failing, "node", name, fmt::format("Node {} does not answer RADIUS accounting", name),
+           fmt::format("The store does not take the requests, and {}. Gateways may end their sessions.",
+                       backlog.disk_problem)});
+    if (backlog.requests == 0)
+      return;
+    auto detail = fmt::format("Requests on its disk: {}, the oldest for {} s.", backlog.requests, backlog.age_s);
+    if (!backlog.store_problem.empty())
+      detail += fmt::format(" The last attempt: {}.", backlog.store_problem);
+    if (!backlog.untold_edges.empty())
+      detail += fmt::format(" These edges may serve a new holder as the former one: {}.",
+                            fmt::join(backlog.untold_edges, ", "));
+    add({degraded, "node", name, fmt::format("Holders are stale: RADIUS accounting at {} waits for the store", name),
+         std::move(detail)});
+  }
+
   void judge_answering(const std::string& name, const api::node_status& status) {
     out_.nodes.try_emplace(name);
     for (const auto& actor : status.stalled)
@@ -217,6 +234,8 @@ private:
     if (const auto& rates = status.unusable_rates)
       add({degraded, "node", name, fmt::format("Node {} gets rates from RADIUS that it can't use", name),
            fmt::format("Sessions with such a rate: {}. {}.", rates->sessions, fmt::join(rates->examples, "; "))});
+    if (status.accounting_backlog)
+      judge_backlog(name, *status.accounting_backlog);
     const auto& edge = status.edge;
     const auto is_out = [&](std::string word, std::string_view what) {
       out_of_service_.try_emplace(name, fmt::format("{} {}", name, what));

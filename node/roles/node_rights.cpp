@@ -13,6 +13,7 @@
 #include "actors/model/secret_row.hpp"
 #include "actors/model/subscriber_keys.hpp"
 #include "actors/model/version_gate.hpp"
+#include "actors/radius/edge_messages.hpp"
 #include "actors/state/resolver_protocol.hpp"
 #include "actors/store/shared/names.hpp"
 #include "node/refusals.hpp"
@@ -151,7 +152,10 @@ bool node_rights::may_send(const std::string& node, std::string_view actor, std:
   if ((kind == actors::bypass_kind::request && actor.starts_with("edge/") && actor.ends_with("/sessions")) ||
       (kind == actors::bypass_kind::news && actor.starts_with("edge/") && actor.ends_with("/switch")))
     return is_among(roles_of(node), role::edge); // news count only from the edge that was asked
-  if (actor == health_reporter_name)             // a store node asks before a drain
+  if ((kind == actors::radius::awaited_changes::kind || kind == actors::radius::holder_news::kind) &&
+      actor.starts_with("edge/") && actor.ends_with("/accounting")) // both may change sets anyway
+    return is_among(roles_of(node), role::mano) || is_among(roles_of(node), role::store);
+  if (actor == health_reporter_name) // a store node asks before a drain
     return is_among(roles_of(node), role::mano) || is_among(roles_of(node), role::store);
   // Orders to an edge's actors run commands there. The store's other actors, its clients too, believe what they hear.
   return is_among(roles_of(node), actor.starts_with("edge/") ? role::mano : role::store);

@@ -12,9 +12,9 @@ using namespace glocal::dataplane::testing;
 namespace {
 
 /// "ADDRESS LABEL [LIFETIME];" of each.
-std::string leases_in(const packet_builder& frame) {
+std::string leases_in(const packet_builder& frame, const node::lease_reader& reader = {}) {
   std::string out;
-  for (const auto& [address, label, lifetime] : node::read_leases(frame.build(), "access"))
+  for (const auto& [address, label, lifetime, circuit] : reader.read(frame.build(), "access"))
     out += fmt::format("{} {}{};", to_string(address), label, lifetime ? fmt::format(" {}s", lifetime->count()) : "");
   return out;
 }
@@ -27,6 +27,9 @@ TEST_CASE("an ACK leases its address to the access node's circuit, or else to it
       {"350105 5208 0106616363657373", "10.1.0.7/32 02:00:00:00:00:07;"},
       {"350105 3d07 01020000000009 5209 01076f6c7420312f32", "10.1.0.7/32 olt 1/2;"},
       {"350105 5204 01020a22", "10.1.0.7/32 0a22;"},
+      {"350105 5209 01027031 0203737731", "10.1.0.7/32 sw1/p1;"},
+      {"350105 520c 01027031 0206020000000008", "10.1.0.7/32 020000000008/p1;"},
+      {"350105 520c 01027031 0206020000000007", "10.1.0.7/32 p1;"},
       {"350105 3d07 01020000000009", "10.1.0.7/32 02:00:00:00:00:09;"},
       {"350105 3d0f ff00000001 00030001020000000009", "10.1.0.7/32 02:00:00:00:00:09;"},
       {"350105 3d03 006a6f", "10.1.0.7/32 jo;"},
@@ -48,4 +51,18 @@ TEST_CASE("a Reply leases its addresses and prefixes to the same label") {
   CHECK(read(reply) == "2001:db8::7/128 02:00:00:00:00:07 60s;2001:db8:100:100::/56 02:00:00:00:00:07 0s;");
   CHECK(read(fmt::format("0d{} 00120002 7031 0009{:04x}{}", std::string(66, '0'), from_hex(reply).size(), reply)) ==
         "2001:db8::7/128 p1 60s;2001:db8:100:100::/56 p1 0s;");
+
+  // The access node's Remote-Id is in the reply, or only in the request.
+  const auto relayed = [](std::string_view type, std::string_view remote, const std::string& message) {
+    const auto hex = fmt::format("{}{} 00120002 7031 {} 0009{:04x}{}", type, std::string(66, '0'), remote,
+                                 from_hex(message).size(), message);
+    return packet_builder{}.ip("fe80::1", "fe80::7").udp(547, 547).payload(from_hex(hex));
+  };
+  const std::string remote = "00250007 00000de9 737731", request = "03000001 0001000e 00010001 11111111 020000000007";
+  const std::string both = "2001:db8::7/128 sw1/p1 60s;2001:db8:100:100::/56 sw1/p1 0s;";
+  CHECK(leases_in(relayed("0d", remote, reply)) == both);
+  node::lease_reader reader;
+  reader.note_request(relayed("0c", remote, request).build());
+  reader.note_request(relayed("0c", "00250007 00000de9 737732", "03000002" + request.substr(8)).build());
+  CHECK(leases_in(relayed("0d", "", reply), reader) == both);
 }

@@ -68,8 +68,8 @@ void route_follower::follow_relay(kernel_routes& kernel) {
       for (const auto& seen : delegations_.read(read_dhcp6(frame, is_from_relay)))
         book_->note(seen, now);
     if (!is_from_relay)
-      return;
-    for (auto& lease : read_leases(frame, attachment.name))
+      return lease_reader_.note_request(frame);
+    for (auto& lease : lease_reader_.read(frame, attachment.name))
       if (std::ranges::any_of(attachment.prefixes, [&](const auto& pool) { return pool.contains(lease.address); }))
         leases_.push_back(std::move(lease));
   });

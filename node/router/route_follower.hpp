@@ -36,6 +36,7 @@ private:
   const router_plan* plan_;
   const routed_attachment* on_;
   std::optional<dhcp_watch> relay_;
+  lease_reader lease_reader_;
   std::vector<dhcp_lease> leases_;
   delegation_reader delegations_;
   std::optional<delegation_book> book_;

@@ -32,8 +32,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   using namespace dataplane;
   const auto with_cookie = std::string(dhcp::options_at - 4, '\1') + "c\x82Sc" + text;
   const auto of_v4 = testing::packet_builder{}.udp(67, 68).payload(with_cookie).build();
+  node::lease_reader leases;
+  leases.note_request(frame);
   for (const auto& each : {frame, of_v4})
-    for (const auto& lease : node::read_leases(each, "access"))
+    for (const auto& lease : leases.read(each, "access"))
       if (lease.label.empty() || lease.label.size() > 128)
         std::abort();
   testing::packet_buffer request{

@@ -3,6 +3,7 @@
 #include "actors/edge/service/central_link.hpp"
 #include "actors/edge/shared/bypass_messages.hpp"
 #include "actors/edge/vnf/vnf_host.hpp"
+#include "actors/radius/edge_messages.hpp"
 #include "actors/state/resolver_protocol.hpp"
 #include "node/roles/health_messages.hpp"
 #include "runtime/transport/frame.hpp"
@@ -52,6 +53,9 @@ std::string kind_name(std::uint16_t kind) {
   case actors::central_kind::answer: return "edge.chain_answer";
   case actors::resolver_kind::request: return "edge.resolver_request";
   case actors::resolver_kind::reply: return "edge.resolver_reply";
+  case actors::radius::awaited_changes::kind: return "edge.awaited_changes";
+  case actors::radius::holder_news::kind: return "edge.holder_news";
+  case actors::radius::edge_reply::kind: return "edge.accounting_reply";
   case health_kind::question: return "inspect.health_question";
   case health_kind::report: return "inspect.health_report";
   default: break;

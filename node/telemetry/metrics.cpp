@@ -1,6 +1,7 @@
 #include "node/telemetry/metrics.hpp"
 
 #include "actors/lisp/map_server_state.hpp"
+#include "actors/radius/radius_states.hpp"
 #include "dataplane/southbound/southbound.hpp"
 #include "dataplane/wire/drop_reason.hpp"
 #include "node/refusals.hpp"
@@ -290,6 +291,20 @@ void add_slot_meters(exposition& out, const actors::slot_meters& meters) {
           std::chrono::duration<double>(meters.log.pending(std::chrono::steady_clock::now())).count());
 }
 
+/// @return the family that has no label `node`.
+std::string add_accounting(exposition& out, const records& all) {
+  exposition without_node{""};
+  for (const actors::radius::accountant_state& accountant : states_of<actors::radius::accountant_state>(all)) {
+    out.add(family.radius_backlog, {}, accountant.backlog);
+    add_labelled(without_node, family.radius_requests,
+                 {{"recorded", accountant.recorded}, {"deferred", accountant.deferred}, {"failed", accountant.failed}});
+  }
+  for (const actors::radius::listener_state& listener : states_of<actors::radius::listener_state>(all))
+    add_labelled(without_node, family.radius_requests,
+                 {{"wrong_secret", listener.unauthentic}, {"malformed", listener.malformed}});
+  return without_node.take();
+}
+
 void add_map_server(exposition& out, const actors::map_server_state& server) {
   const auto& counted = server.counted;
   add_labelled(out, family.lisp_received,
@@ -408,6 +423,7 @@ std::string metrics_text(const metrics_sources& sources) {
     add_slot_meters(out, *sources.node.slots);
   for (const auto server : states_of<actors::map_server_state>(sources.records))
     add_map_server(out, server);
+  const auto of_accounting = add_accounting(out, sources.records);
   add_transport(out, sources.peers);
   add_actors(out, sources.node.actors, sources.records);
   for (const bool returned : {false, true})
@@ -415,7 +431,7 @@ std::string metrics_text(const metrics_sources& sources) {
       if (letter.returned == returned)
         out.add(returned ? family.dead_letters_returned : family.dead_letters,
                 {letter.from, letter.to, kind_of(letter)}, count);
-  return out.take();
+  return out.take() + of_accounting;
 }
 
 } // namespace glocal::node

@@ -2,6 +2,7 @@
 
 #include "actors/lisp/map_server_state.hpp"
 #include "actors/mano/mano_state.hpp"
+#include "actors/radius/radius_states.hpp"
 #include "actors/store/shared/names.hpp"
 #include "base/cluster_clock.hpp"
 #include "base/escape.hpp"
@@ -317,8 +318,12 @@ api::node_status status_of_node(const status_sources& sources, const std::vector
   for (const version_state& versions : states_of<version_state>(records))
     if (!versions.problems.empty())
       out.version_problems = versions.problems;
-  if (sources.unusable_rates)
-    out.unusable_rates = sources.unusable_rates();
+  for (const actors::radius::accountant_state& its : states_of<actors::radius::accountant_state>(records)) {
+    if (its.unusable_rates != 0)
+      out.unusable_rates = {its.unusable_rates, its.rate_examples};
+    if (its.backlog != 0 || !its.disk_problem.empty())
+      out.accounting_backlog = {its.backlog, its.backlog_age_s, its.store_problem, its.disk_problem, its.untold_edges};
+  }
   if (sources.counters != nullptr)
     out.edge = edge_status(sources, records);
   for (const actors::store_node_state& node : states_of<actors::store_node_state>(records))

@@ -84,8 +84,6 @@ struct status_sources {
   std::function<offload_state()> offload = [] { return offload_state{}; };
   /// Null where counters is.
   std::shared_ptr<const lasting_drops> drops{};
-  /// Any thread; may be null.
-  std::function<std::optional<api::radius_rate_problems>()> unusable_rates{};
 };
 
 /// Living actors, their state summaries renewed. Waits at most `patience` for actors that are busy.

@@ -306,6 +306,21 @@ void edge_sets::put_name_tables(name_table_map tables, std::uint64_t up_to) {
   on_change_();
 }
 
+void edge_sets::put_unknown_holders(table_by_tenant tables) {
+  const std::lock_guard lock{mutex_};
+  if (tables == unknown_holders_)
+    return;
+  unknown_holders_.swap(tables); // the former are freed after the lock
+  ++version_.tables;
+  on_change_();
+}
+
+std::shared_ptr<const dataplane::member_table> edge_sets::unknown_holders(model::tenant_id tenant) const {
+  const std::lock_guard lock{mutex_};
+  const auto found = unknown_holders_.find(tenant);
+  return found != unknown_holders_.end() ? found->second : nullptr;
+}
+
 void edge_sets::note_changed_members(const std::string& name) {
   const std::lock_guard lock{mutex_};
   tell_of(name, version_.members);

@@ -152,6 +152,11 @@ public:
       std::map<std::pair<model::tenant_id, std::string>, std::shared_ptr<const dataplane::member_table>>;
   /// @param up_to changed_members::number of the last changes that they have.
   void put_name_tables(name_table_map tables, std::uint64_t up_to);
+  /// The addresses whose holder has changed while the sets do not say so yet. They are in no set that is known.
+  using table_by_tenant = std::map<model::tenant_id, std::shared_ptr<const dataplane::member_table>>;
+  void put_unknown_holders(table_by_tenant tables);
+  /// Null if the tenant has none.
+  [[nodiscard]] std::shared_ptr<const dataplane::member_table> unknown_holders(model::tenant_id tenant) const;
   /// One of the set's tables has got or lost members in place.
   void note_changed_members(const std::string& name);
   /// These members of some set have come, gone, or got another label or plan.
@@ -178,6 +183,7 @@ private:
   std::map<std::string, held_set> sets_;
   std::optional<set_uses> uses_;
   name_table_map name_tables_;
+  table_by_tenant unknown_holders_;
   std::set<std::string> needing_all_holders_;
   bool is_listed_ = true, are_names_joined_ = true;
   versions version_;

@@ -57,8 +57,19 @@ member_rule guard_for_members(const rule& of, const set_questions& questions) {
   return out;
 }
 
+/// Above all others: no flow from or to these addresses begins, as it would get their former holder's services.
+std::vector<member_rule> rules_for_unknown_holders(const std::shared_ptr<const member_table>& addresses) {
+  std::vector<member_rule> out;
+  if (addresses)
+    for (const auto subject : {set_subject::source, set_subject::destination})
+      say(out.emplace_back(member_rule{{}, {.sets = {{addresses, subject}}}}), {membership::yes}, {},
+          rule_action::unread, rule_rank::begins << 1);
+  return out;
+}
+
 void add_set_matches(set_classifier::tenant_rules& to, const std::vector<set_match>& matches, const edge_sets& sets) {
-  std::vector<member_rule> all, by_packet, on_delivery, guarding;
+  auto all = rules_for_unknown_holders(sets.unknown_holders(to.tenant));
+  std::vector<member_rule> by_packet, on_delivery, guarding;
   auto guard = to.guard ? *to.guard : receiver_guard{};
   for (const auto& [named, rules] : matches) {
     const auto questions = sets.questions(to.tenant, named);
