@@ -280,6 +280,16 @@ struct NatMapping {
   outerPort @4 :UInt16;
 }
 
+# Begins as a NatMapping, which is what 0.3.0 has stored.
+struct NatForward {
+  protocol @0 :UInt8;
+  innerAddress @1 :UInt32;
+  innerPort @2 :UInt16;
+  outerAddress @3 :UInt32;
+  outerPort @4 :UInt16;
+  holder @5 :Data;
+}
+
 struct NatOwners {
   members @0 :List(Member);
   groups @1 :List(Text);

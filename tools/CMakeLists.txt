@@ -17,6 +17,11 @@ glocal_library(glocal_replay_view COLD SOURCES glocal/trace/replay_view.cpp LINK
 glocal_library(glocal_decoded_rows COLD SOURCES glocal/store/decoded_rows.cpp LINKS glocal_actors_catalogue glocal_config glocal_store_replication)
 glocal_test(decoded_rows_test SOURCES glocal/store/decoded_rows_test.cpp LINKS glocal_decoded_rows)
 
+set(nat_questions glocal/sets/nat_questions.cpp glocal/sets/past_time.cpp)
+glocal_library(glocal_nat_questions COLD SOURCES ${nat_questions} LINKS glocal_members)
+glocal_test(nat_questions_test SOURCES glocal/sets/nat_questions_test.cpp LINKS glocal_nat_questions)
+glocal_fuzzer(nat_questions_fuzz SOURCES glocal/sets/nat_questions_fuzz.cpp LINKS glocal_nat_questions)
+
 set(plan_views glocal/faults/plan_reports.cpp glocal/faults/plan_verdict.cpp)
 glocal_library(glocal_plan_views COLD SOURCES ${plan_views} LINKS glocal_plans glocal_views)
 glocal_test(faults_test FOLDERS ../node/config/plans ../node/faults glocal/faults LINKS glocal_faults glocal_plan_views)
@@ -47,11 +52,11 @@ file(CONFIGURE OUTPUT ${CMAKE_BINARY_DIR}/generated/tools/shipped_files.inc CONT
 
 file(GLOB_RECURSE commands CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} glocal/*.cpp)
 list(FILTER commands EXCLUDE REGEX "_(test|fuzz)\\.cpp$")
-list(REMOVE_ITEM commands ${views} ${lisp_views} ${plan_views} ${console_views} glocal/trace/replay_view.cpp
+list(REMOVE_ITEM commands ${views} ${lisp_views} ${nat_questions} ${plan_views} ${console_views} glocal/trace/replay_view.cpp
      glocal/console/console_files.cpp glocal/store/decoded_rows.cpp)
 add_executable(glocal ${commands})
 target_link_libraries(glocal PRIVATE glocal_backup glocal_catalogue glocal_console_files glocal_console_views glocal_credentials glocal_decoded_rows glocal_launcher glocal_lisp_views
-  glocal_plan_views glocal_replay_view glocal_sets glocal_store_history glocal_store_replication glocal_views glocal_command_line glocal_cold_flags)
+  glocal_nat_questions glocal_plan_views glocal_replay_view glocal_sets glocal_store_history glocal_store_replication glocal_views glocal_command_line glocal_cold_flags)
 glocal_use_headers(glocal standard)
 target_compile_definitions(glocal PRIVATE GLOCAL_VERSION="${PROJECT_VERSION}")
 

@@ -121,6 +121,10 @@ std::vector<stored_form> make_forms() {
                                 {"inner.protocol", "protocol"},
                                 {"outer", "outer", inlined},
                                 {"outer.protocol", "protocol"}}),
+          form_of<nat_forward>({{"inner", "inner", inlined},
+                                {"inner.protocol", "protocol"},
+                                {"outer", "outer", inlined},
+                                {"outer.protocol", "protocol"}}),
           form_of<nat_member>({}, [](auto& row) { return row.wants <= nat_member::demand::fair_share; }),
           form_of<class_digest>({}, is_valid),
           form_of<edge_locator>({}, [](auto& row) { return row.weight != 0; }),
@@ -167,6 +171,7 @@ GLOCAL_STORED(lisp_subscription, LispSubscription)
 GLOCAL_STORED(session, Session)
 GLOCAL_STORED(nat_pool, NatPool)
 GLOCAL_STORED(nat_mapping, NatMapping)
+GLOCAL_STORED(nat_forward, NatForward)
 GLOCAL_STORED(nat_owners, NatOwners)
 GLOCAL_STORED(nat_heartbeat, NatHeartbeat)
 GLOCAL_STORED(chain_question, ChainQuestion)

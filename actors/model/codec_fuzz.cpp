@@ -59,6 +59,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   check<translation>(in);
   check<session>(in);
   check<nat_mapping>(in);
+  check<nat_forward>(in);
   check<nat_owners>(in);
   check<nat_heartbeat>(in);
   check<instance_status>(in);

@@ -66,6 +66,15 @@ TEST_CASE("each sample is stored as its line of pinned_rows.txt") {
 
 #define CHECK_REFUSED(type, ...) CHECK(is_refused<type>([](type& row) { __VA_ARGS__; }))
 
+TEST_CASE("a forward of 0.3.0 names no holder, and a node of 0.3.0 reads one that does") {
+  const nat_mapping sockets{{*parse_ip("100.64.0.7"), 80, ip_protocol::tcp},
+                            {*parse_ip("198.51.100.1"), 8080, ip_protocol::tcp}};
+  CHECK(decode<nat_forward>(encode(sockets)) == nat_forward{sockets.inner, sockets.outer});
+  const nat_forward forward{sockets.inner, sockets.outer, GENERATE("", "alice")};
+  CHECK(decode<nat_forward>(encode(forward)) == forward);
+  CHECK(decode<nat_mapping>(encode(forward)) == sockets);
+}
+
 TEST_CASE("a class or an instance that cannot be is refused") {
   CHECK_REFUSED(vnf_class, row.when_down = after(fallback::pass));
   CHECK_REFUSED(vnf_class, row.mode = after(vnf_mode::mirror));

@@ -16,11 +16,21 @@ struct nat_socket {
   auto operator<=>(const nat_socket&) const = default;
 };
 
-/// A subscriber's socket and its public one (RFC 4787 section 4.1). An operator's forward is one too.
+/// A subscriber's socket and its public one (RFC 4787 section 4.1).
 struct nat_mapping {
   nat_socket inner, outer;
 
   auto operator<=>(const nat_mapping&) const = default;
+};
+
+/// A mapping that an operator has made.
+struct nat_forward {
+  nat_socket inner, outer;
+  /// It is in force only while this name holds the inner address; empty: while none does. A row of 0.3.0 has nothing
+  /// here until a store node has filled it in.
+  std::optional<std::string> holder{};
+
+  bool operator==(const nat_forward&) const = default;
 };
 
 /// An instance that may own groups of public addresses.
@@ -66,6 +76,7 @@ struct nat_heartbeat {
 
 [[nodiscard]] std::string encode(const nat_pool& value);
 [[nodiscard]] std::string encode(const nat_mapping& value);
+[[nodiscard]] std::string encode(const nat_forward& value);
 [[nodiscard]] std::string encode(const nat_owners& value);
 [[nodiscard]] std::string encode(const nat_heartbeat& value);
 

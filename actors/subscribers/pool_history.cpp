@@ -30,6 +30,15 @@ bool lasts_at(unix_ms until, unix_ms when) {
   return until == 0 || when < until;
 }
 
+/// When the subscriber may last have used its block of that pool.
+unix_ms last_use(const pool_period& period, const ip_address& subscriber) {
+  const auto last_of = [](unix_ms until) { return until == 0 ? INT64_MAX - 1 : until - 1; };
+  auto out = last_of(period.until);
+  if (const auto own = period.lingering.find(subscriber); own != period.lingering.end())
+    out = std::max(out, last_of(own->second));
+  return period.all_lingering ? std::max(out, last_of(*period.all_lingering)) : out;
+}
+
 void follow_lingering(pool_period& former, const model::nat_pool& pool, const std::optional<model::nat_pool>& present,
                       const std::vector<model::nat_heartbeat>& heartbeats, unix_ms now) {
   std::set<ip_address> lingering;
@@ -117,19 +126,62 @@ void follow_heartbeats(pool_history& history, const std::vector<model::nat_heart
   }
 }
 
-std::vector<port_user> users_of_port(const pool_history& history, const ip_address& address, std::uint16_t port,
-                                     unix_ms when) {
+std::vector<port_user> users_of_port(const pool_history& history, const ip_address& address,
+                                     std::optional<std::uint16_t> port, time_span when) {
   std::vector<port_user> out;
+  // By inner address, where in `out` the last that was found of it is.
+  std::map<ip_address, std::size_t> latest;
+  const auto add = [&](const port_user& user) {
+    const auto [place, is_new] = latest.try_emplace(user.inner, out.size());
+    if (auto* later = is_new ? nullptr : &out[place->second];
+        later != nullptr && (port || later->block == user.block) && later->during.from <= user.during.to + 1) {
+      later->during = {std::min(later->during.from, user.during.from), std::max(later->during.to, user.during.to)};
+      return;
+    }
+    place->second = out.size();
+    out.push_back(user);
+  };
   for (const auto& period : history | std::views::reverse) {
-    const auto inner = period.pool && period.since <= when ? period.pool->subscriber_at(address, port) : std::nullopt;
-    if (!period.pool || !inner || std::ranges::contains(out, *inner, &port_user::inner))
+    if (!period.pool || period.since > when.to)
       continue;
-    const auto own = period.lingering.find(*inner);
-    const bool is_in_force = lasts_at(period.until, when);
-    if (is_in_force || (own != period.lingering.end() && lasts_at(own->second, when)) ||
-        (period.all_lingering && lasts_at(*period.all_lingering, when)))
-      out.push_back({*inner, period.tenant, period.pool->block_of(*inner).value_or(model::port_block{}), !is_in_force});
+    const auto& pool = *period.pool;
+    for (std::uint32_t at = port.value_or(model::nat_pool::first_port); at <= port.value_or(UINT16_MAX);
+         at += pool.ports)
+      if (const auto inner = pool.subscriber_at(address, static_cast<std::uint16_t>(at))) {
+        const time_span during{std::max(when.from, period.since), std::min(when.to, last_use(period, *inner))};
+        if (during.from <= during.to)
+          add({*inner, period.tenant, pool.block_of(*inner).value_or(model::port_block{}),
+               !lasts_at(period.until, during.from), during});
+      }
   }
+  return out;
+}
+
+std::vector<held_address> holders_during(const std::vector<held_address>& history, time_span when) {
+  constexpr unix_ms latest_report = 300'000;
+  std::set<unix_ms> changes{when.from};
+  for (const auto& each : history)
+    for (const auto time : {each.held.since, each.held.until})
+      if (when.from < time && time <= when.to)
+        changes.insert(time);
+  std::vector<held_address> out, lasting;
+  std::set<std::tuple<unix_ms, ip_prefix, std::string>> seen;
+  auto next = history.begin();
+  for (const auto time : changes) {
+    for (; next != history.end() && next->held.since <= time; ++next)
+      lasting.push_back(*next);
+    std::erase_if(lasting, [&](const held_address& each) { return !each.held.covers(time); });
+    for (auto& each : held_around(lasting, time))
+      if (seen.emplace(each.held.since, each.address, each.held.label).second)
+        out.push_back(std::move(each));
+  }
+  if (!out.empty())
+    return out;
+  out = held_around(history, when.from);
+  std::erase_if(out, [&, is_in_gap = out.size() > 1](const held_address& each) {
+    const bool is_reported = each.from == members::claim_source::session || each.from == members::claim_source::lease;
+    return each.held.since > when.from && !(is_in_gap && is_reported && each.held.since - when.to <= latest_report);
+  });
   return out;
 }
 

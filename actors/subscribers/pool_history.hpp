@@ -6,7 +6,7 @@
 #pragma once
 
 #include "actors/model/nat_rows.hpp"
-#include "actors/subscribers/holder.hpp"
+#include "actors/subscribers/holder_history.hpp"
 
 #include <map>
 
@@ -45,18 +45,33 @@ void add_versions(pool_history& to, const pool_history& versions, unix_ms now);
 /// Notes what the class's instances say of former pools.
 void follow_heartbeats(pool_history& history, const std::vector<model::nat_heartbeat>& heartbeats, unix_ms now);
 
+/// Both ends are in it, and may be the same.
+struct time_span {
+  unix_ms from = 0, to = 0;
+
+  bool operator==(const time_span&) const = default;
+};
+
 struct port_user {
   ip_address inner;
   model::tenant_id tenant = 0;
   model::port_block block;
   /// The block had moved by then, and still had connections.
   bool is_lingering = false;
+  /// The part of the span that was asked for in which it had the block.
+  time_span during{};
 
   bool operator==(const port_user&) const = default;
 };
 
-/// All addresses that may have had the port then. Cost: linear in the history.
+/// All addresses that may have had the port in that span, or without one any port of the public address.
+/// Cost: linear in the history, times the blocks of an address if there is no port.
 [[nodiscard]] std::vector<port_user> users_of_port(const pool_history& history, const ip_address& address,
-                                                   std::uint16_t port, unix_ms when);
+                                                   std::optional<std::uint16_t> port, time_span when);
+
+/// Of the history of one address: all who were its holder in that span, the earliest first. If it had none, the last
+/// one before; and then also a session or lease that began just after, as its report may have been late. Cost: linear
+/// in the history, times the claims that last at once.
+[[nodiscard]] std::vector<held_address> holders_during(const std::vector<held_address>& history, time_span when);
 
 } // namespace glocal::actors

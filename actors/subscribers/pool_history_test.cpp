@@ -23,7 +23,7 @@ const auto first_version = version_of_pool(1, 10'000, "10.0.0.1/32", "10.0.0.2/3
 const auto swapped_version = version_of_pool(2, 20'000, "10.0.0.2/32", "10.0.0.1/32");
 
 std::vector<std::string> users_at(const pool_history& history, unix_ms when) {
-  return users_of_port(history, shared_address, 1024, when) | std::views::transform([](const port_user& each) {
+  return users_of_port(history, shared_address, 1024, {when, when}) | std::views::transform([](const port_user& each) {
            return to_string(each.inner) + (each.is_lingering ? " lingers" : "");
          }) |
          std::ranges::to<std::vector>();
@@ -101,4 +101,37 @@ TEST_CASE("in a gap between holders both neighbours are candidates, and in an ov
   CHECK(labels_at(15) == names{"ann"});
   CHECK(labels_at(25) == names{"ann", "bob"});
   CHECK(labels_at(45) == names{"bob", "cy"});
+}
+
+TEST_CASE("a span has each user of a port for its part of the time, and an address has all its blocks") {
+  pool_history history;
+  add_versions(history, {first_version, swapped_version}, 21'000);
+  follow_heartbeats(history, {heartbeat_with(swapped_version, 20'300)}, 21'000);
+  const auto users = users_of_port(history, shared_address, 1024, {15'000, 30'000});
+  REQUIRE(users.size() == 2);
+  CHECK(users[0].during == time_span{20'000, 30'000});
+  CHECK(users[1].during == time_span{15'000, 20'299});
+  CHECK(users_of_port(history, shared_address, {}, {15'000, 15'000}).size() == 2);
+  CHECK(users_of_port(history, shared_address, {}, {15'000, 30'000}).size() == 4);
+}
+
+TEST_CASE("the holders of a span are those who held the address in it, and no later one") {
+  using enum members::claim_source;
+  const auto claim_of = [](const char* name, unix_ms since, unix_ms until, members::claim_source from) {
+    return held_address{parse_prefix("10.0.0.1").value(), {.label = name, .since = since, .until = until}, from};
+  };
+  constexpr unix_ms hour = 3'600'000;
+  const std::vector history{claim_of("leased", 1 * hour, 4 * hour, lease), claim_of("ann", 2 * hour, 3 * hour, session),
+                            claim_of("ben", 6 * hour, 7 * hour, session), claim_of("filed", 8 * hour, 0, file)};
+  const auto holders = [&](unix_ms from, unix_ms to) {
+    return holders_during(history, {from, to}) |
+           std::views::transform([](const held_address& each) { return each.held.label; }) | std::ranges::to<names>();
+  };
+  CHECK(holders(0, 9 * hour) == names{"leased", "ann", "ben", "filed"});
+  CHECK(holders(2 * hour, (3 * hour) - 1) == names{"ann"});
+  CHECK(holders(2 * hour, 3 * hour) == names{"ann", "leased"});
+  CHECK(holders(hour - 1, hour - 1).empty());
+  CHECK(holders(5 * hour, 5 * hour) == names{"leased"});
+  CHECK(holders(5 * hour, (6 * hour) - 1) == names{"leased", "ben"}); // its Start may have been late
+  CHECK(holders((8 * hour) - 1, (8 * hour) - 1) == names{"ben"});
 }

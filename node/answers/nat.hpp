@@ -21,11 +21,10 @@ struct nat_list {
   std::vector<listed_nat> nats;
 };
 
-/// When the holder had the address, seen from the time that was asked for. Only `glocal nat who` says `labelled`: a set
-/// has that label today.
-enum class holder_time : std::uint8_t { unknown, then, before, after, labelled };
-constexpr std::array<std::string_view, 5> words_of(holder_time) {
-  return {"unknown", "then", "before", "after", "labelled"};
+/// When the holder had the address, seen from the time that was asked for.
+enum class holder_time : std::uint8_t { unknown, then, before, after };
+constexpr std::array<std::string_view, 4> words_of(holder_time) {
+  return {"unknown", "then", "before", "after"};
 }
 
 struct nat_port_user {
@@ -43,7 +42,9 @@ struct nat_port_user {
 };
 struct nat_port_users {
   std::string public_;
+  /// With `to_ms`, the beginning of a span.
   std::int64_t at_ms = 0;
+  std::optional<std::int64_t> to_ms{};
   std::vector<nat_port_user> candidates{};
 };
 
@@ -72,8 +73,12 @@ struct listed_forward {
   std::string class_;
   std::uint32_t tenant = 0;
   std::string protocol, public_, to;
-  /// One that is not has stayed behind when its subscriber's block moved.
+  /// Empty for one that was made for an address without a holder.
+  std::string holder;
   bool in_force = false;
+  std::string why_not{};
+
+  static constexpr fields::key json_keys[] = {{"why_not", fields::shown::if_set}};
 };
 struct nat_forward_list {
   std::vector<listed_forward> forwards;
@@ -84,12 +89,15 @@ struct removed_forward {
 
 inline constexpr struct {
   route<nat_list> list{{method::get, "nat", "", "Each NAT's subscribers and pool, and the `owners` of its groups."}};
-  route<nat_port_users> who{{method::get, "nat/who", "`public=ADDRESS:PORT`, optional `at=UNIX_MS`",
-                             "Who may have had that port. `holder` is `then`, `before`, `after` or `unknown`."}};
+  route<nat_port_users> who{{method::get, "nat/who", "`public=ADDRESS[:PORT]`; optional `at`, or `from` and `to`",
+                             "Who may have had that port, or any port of that address. Times are milliseconds since "
+                             "1970. `holder` is `then`, `before`, `after` or `unknown`."}};
   route<nats_at_edge> at_edge{{method::get, "nat/edge", "optional `address` of a subscriber",
                                "At an edge: the use of ports at its instances, and that of one `subscriber`."}};
-  route<nat_forward_list> forwards{{method::get, "nat/forwards", "", "All forwarded ports."}};
-  route<listed_forward> add_forward{{method::post, "nat/forwards/add", "`protocol`, `public`, `to`, `tenant`",
+  route<nat_forward_list> forwards{
+      {method::get, "nat/forwards", "optional `to`: an address or a prefix, or `holder`",
+       "The forwarded ports, each with its `holder`, and `why_not` if it is out of force."}};
+  route<listed_forward> add_forward{{method::post, "nat/forwards/add", "`protocol`, `public`, `to`, `tenant`, `holder`",
                                      "At a store or MANO node: forwards a public port to a subscriber."}};
   route<removed_forward> remove_forward{{method::post, "nat/forwards/remove", "`protocol`, `public`, `tenant`",
                                          "At a store or MANO node: removes a forward."}};

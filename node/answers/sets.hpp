@@ -137,6 +137,8 @@ struct address_holder {
 };
 struct address_holder_list {
   std::vector<address_holder> holders;
+  /// With `at`: the address's one holder then, or the name as it was spelt.
+  std::optional<std::string> name{};
 };
 
 inline constexpr struct {

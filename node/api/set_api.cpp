@@ -193,7 +193,7 @@ public:
   auto port_users(const api_call& call) const {
     return answer_with_port_users(caller_, config_.subscribers.names, call);
   }
-  auto forwards(const api_call&) const { return answer_with_forwards(caller_); }
+  auto forwards(const api_call& call) const { return answer_with_forwards(caller_, config_.subscribers.names, call); }
 
 private:
   [[nodiscard]] std::map<std::string, actors::set_head> heads_of_users() const {
@@ -314,7 +314,7 @@ public:
   }
 
   api_answer end_flows(const api_call& call) { return order_ending_of_flows(claims_->rows(), call); }
-  api_answer forward(const api_call& call) { return add_forward(caller_, call); }
+  api_answer forward(const api_call& call) { return add_forward(caller_, config_.subscribers.names, call); }
   api_answer unforward(const api_call& call) { return remove_forward(caller_, call); }
 
 private:

@@ -56,14 +56,14 @@ void add_edge_subscriber_api(api_handlers& to, std::shared_ptr<const actors::edg
   });
 }
 
-std::optional<std::int64_t> time_asked_for(const api_call& call) {
-  const auto at = call.query.find("at");
+std::optional<std::int64_t> time_asked_for(const api_call& call, const std::string& key) {
+  const auto at = call.query.find(key);
   if (at == call.query.end())
     return std::nullopt;
   actors::unix_ms when = 0;
   const auto* end = at->second.data() + at->second.size();
   if (const auto read = std::from_chars(at->second.data(), end, when); read.ec != std::errc{} || read.ptr != end)
-    throw api_refusal{400, "'at' must be milliseconds since 1970", "invalid"};
+    throw api_refusal{400, "'" + key + "' must be milliseconds since 1970", "invalid"};
   return when;
 }
 
@@ -81,6 +81,8 @@ api::address_holder_list answer_with_holders(const actors::set_rows& rows, membe
   api::address_holder_list out;
   for (const auto& [prefix, held, from] : at ? actors::held_at(history, *at) : history)
     out.holders.push_back({members::text_of(members::key_of(prefix)), held.label, time_held(held)});
+  if (const auto best = at ? actors::holder_at(history, *at) : std::nullopt)
+    out.name = best->held.label;
   return out;
 }
 

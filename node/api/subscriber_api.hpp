@@ -13,8 +13,8 @@ struct tenure;
 
 namespace glocal::node {
 
-/// The parameter `at` of a query, in milliseconds since 1970.
-[[nodiscard]] std::optional<std::int64_t> time_asked_for(const api_call& call);
+/// That parameter of a query, in milliseconds since 1970.
+[[nodiscard]] std::optional<std::int64_t> time_asked_for(const api_call& call, const std::string& key = "at");
 /// GET subscribers/holders?address=A | ?label=L [&at=UNIX_MS]
 [[nodiscard]] api::address_holder_list answer_with_holders(const actors::set_rows& rows, members::name_rule names,
                                                            const api_call& call);

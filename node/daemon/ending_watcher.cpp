@@ -76,10 +76,13 @@ void ending_watcher::pass_on() {
   next_telling_ = now + between_endings;
   while (recent_.size() > untold_ && now - recent_.front().first > ending_round)
     recent_.pop_front();
-  const auto selection_of = [&, wall_time = cluster_clock::now()](auto orders) {
-    // No later than the order came, whatever the clock of its writer says.
+  // No later than the order came, whatever the clock of its writer says.
+  const auto monotonic = [now, wall_time = cluster_clock::now()](auto came, model::flow_ending::time_point when) {
+    return std::min(came, now + (when - wall_time));
+  };
+  const auto selection_of = [&](auto orders) {
     const auto monotonic_ns = [&](auto came, model::flow_ending::time_point when) {
-      const std::chrono::nanoseconds since_boot = std::min(came, now + (when - wall_time)).time_since_epoch();
+      const std::chrono::nanoseconds since_boot = monotonic(came, when).time_since_epoch();
       return static_cast<std::uint64_t>(std::max<std::int64_t>(since_boot.count(), 0));
     };
     auto out = std::make_shared<dataplane::flow_selection>();
@@ -95,9 +98,19 @@ void ending_watcher::pass_on() {
   };
   if (const auto agent = directory_->find(actors::edge_names::switch_agent(node_)))
     send(agent, selection_of(std::views::all(recent_)));
-  if (const auto keeper = directory_->find(actors::edge_names::session_keeper(node_)))
-    delayed_send(keeper, before_functions_forget,
-                 selection_of(recent_ | std::views::reverse | std::views::take(untold_)));
+  if (const auto keeper = directory_->find(actors::edge_names::session_keeper(node_))) {
+    const auto untold = std::ranges::subrange{recent_.end() - static_cast<std::ptrdiff_t>(untold_), recent_.end()};
+    delayed_send(keeper, before_functions_forget, selection_of(untold));
+    actors::addresses_ended ended;
+    for (const auto& [came, order] : untold)
+      for (const auto& [prefix, before] : order.prefixes)
+        ended.by_tenant[order.tenant].add(prefix, monotonic(came, before));
+    if (!ended.by_tenant.empty()) {
+      send(keeper, ended);
+      ended.includes_tcp = true;
+      delayed_send(keeper, before_functions_forget, std::move(ended));
+    }
+  }
   untold_ = 0;
 }
 

@@ -8,6 +8,7 @@
 #include "actors/subscribers/retention_clock.hpp"
 #include "actors/subscribers/usage_rows.hpp"
 #include "base/os/secret_file.hpp"
+#include "node/api/nat_api.hpp"
 #include "node/api/nat_history.hpp"
 
 namespace glocal::node {
@@ -83,7 +84,7 @@ runtime::child_spec subscriber_role::history_upkeep() const {
   const auto kept = history.value_or(days{radius_config{}.history_days});
   const auto file = node_.options.data_dir / (node_.self.name + ".retention");
   const actors::usage_calendar calendar{node_.config.subscribers.time_zone};
-  return chores_child("subscribers/history", [claims = tools_.claims, kept, file, calendar] {
+  return chores_child("subscribers/history", [claims = tools_.claims, caller = caller_, kept, file, calendar] {
     const auto retention_time = [clock = std::make_shared<actors::retention_clock>(file)] {
       return clock->follow(floor<std::chrono::seconds>(cluster_clock::passed()), std::chrono::steady_clock::now());
     };
@@ -93,8 +94,13 @@ runtime::child_spec subscriber_role::history_upkeep() const {
       actors::forget_usage(claims->rows(), calendar.day_of(now));
     };
     const auto forget_hours = [claims, retention_time] { actors::forget_hours(claims->rows(), retention_time()); };
+    const auto reconcile = [claims] { claims->reconcile(actors::unix_now()); };
+    const auto name_forwards = [claims, caller, reconcile] {
+      give_forwards_their_holders(caller, claims->rules().names, reconcile);
+    };
     return std::vector<actors::chore>{{"clock", 2s, retention_time},
-                                      {"labels", 1min, [claims] { claims->reconcile(actors::unix_now()); }, 2s},
+                                      {"labels", 1min, reconcile, 2s},
+                                      {"NAT forwards", 10s, name_forwards, 2s},
                                       {"retention", days{1}, forget},
                                       {"old hours", 6h, forget_hours}};
   });

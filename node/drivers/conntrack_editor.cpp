@@ -57,6 +57,11 @@ void put_tuple(nlmsghdr* to, std::uint16_t type, const five_tuple& tuple, std::u
         mnl_attr_put_u8(to, CTA_PROTO_ICMP_TYPE, 8);
         return mnl_attr_put_u8(to, CTA_PROTO_ICMP_CODE, 0);
       }
+      if (tuple.protocol == ip_protocol::icmp6) {
+        mnl_attr_put_u16(to, CTA_PROTO_ICMPV6_ID, htons(tuple.source_port));
+        mnl_attr_put_u8(to, CTA_PROTO_ICMPV6_TYPE, 128);
+        return mnl_attr_put_u8(to, CTA_PROTO_ICMPV6_CODE, 0);
+      }
       mnl_attr_put_u16(to, CTA_PROTO_SRC_PORT, htons(tuple.source_port));
       mnl_attr_put_u16(to, CTA_PROTO_DST_PORT, htons(tuple.destination_port));
     });

@@ -92,6 +92,12 @@ constexpr std::size_t headers_bytes = sizeof(nlmsghdr) + sizeof(nfgenmsg);
 
 } // namespace
 
+std::chrono::steady_clock::time_point conntrack_entry::began(std::chrono::steady_clock::time_point now) const {
+  if (made.count() == 0)
+    return now;
+  return now - std::max<std::chrono::nanoseconds>(std::chrono::system_clock::now().time_since_epoch() - made, {});
+}
+
 std::optional<conntrack_event> read_conntrack_event(std::span<const std::byte> message) {
   const auto* header = reinterpret_cast<const nlmsghdr*>(message.data());
   if (message.size() < headers_bytes || header->nlmsg_len < headers_bytes || header->nlmsg_len > message.size())
@@ -121,6 +127,9 @@ std::optional<conntrack_event> read_conntrack_event(std::span<const std::byte> m
                         all.number<std::uint32_t>(CTA_MARK),
                         std::chrono::seconds{all.number<std::uint32_t>(CTA_TIMEOUT)}};
   entry.is_answered = (all.number<std::uint32_t>(CTA_STATUS) & IPS_SEEN_REPLY) != 0;
+  if (all.has(CTA_TIMESTAMP))
+    entry.made =
+        std::chrono::nanoseconds{all.nested(CTA_TIMESTAMP).number<std::uint64_t>(CTA_TIMESTAMP_START) & INT64_MAX};
   if (const auto tcp = all.nested(CTA_PROTOINFO).nested(CTA_PROTOINFO_TCP); tcp.has(CTA_PROTOINFO_TCP_STATE))
     entry.state = static_cast<model::tcp_state>(tcp.number<std::uint8_t>(CTA_PROTOINFO_TCP_STATE));
   return conntrack_event{entry, kind == IPCTNL_MSG_CT_DELETE, (header->nlmsg_flags & NLM_F_CREATE) != 0};

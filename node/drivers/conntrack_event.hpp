@@ -28,6 +28,11 @@ struct conntrack_entry {
   std::optional<model::tcp_state> state{};
   /// It has had a packet in the direction of replies.
   bool is_answered = false;
+  /// Since 1970. Only a dump says it, and only where the namespace's `nf_conntrack_timestamp` is on; else 0.
+  std::chrono::nanoseconds made{0};
+
+  /// When it began, if this is the first that is heard of it.
+  [[nodiscard]] std::chrono::steady_clock::time_point began(std::chrono::steady_clock::time_point now) const;
 
   bool operator==(const conntrack_entry&) const = default;
 };

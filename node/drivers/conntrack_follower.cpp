@@ -14,6 +14,7 @@
 #include <linux/netfilter/nfnetlink_conntrack.h>
 #include <linux/sock_diag.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 namespace glocal::node {
 namespace {
@@ -63,6 +64,9 @@ expected<conntrack_follower, std::string> conntrack_follower::open(const std::st
     code = out.open_sockets();
     if (code == 0)
       inside.set_sysctl("netfilter/nf_conntrack_events", 1);
+    // For the edge's next process, which has to tell a former holder's entries from the next one's.
+    if (code == 0 && settings.follows_changes && ::access("/proc/sys/net/netfilter/nf_conntrack_timestamp", F_OK) == 0)
+      inside.set_sysctl("netfilter/nf_conntrack_timestamp", 1);
   });
   if (!entered)
     return unexpected{entered.error()};

@@ -3,6 +3,7 @@
 #include "base/hash.hpp"
 #include "base/os/thread.hpp"
 #include "base/os/thread_watch.hpp"
+#include "node/drivers/conntrack_endings.hpp"
 #include "node/drivers/conntrack_watch.hpp"
 #include "node/drivers/named_namespace.hpp"
 
@@ -126,12 +127,7 @@ public:
     reservations_.release(edits.released);
     if (edits.releases_former)
       reservations_.release_former();
-    for (const auto some : edits.erased | std::views::chunk(session_entries_at_once)) {
-      for (const auto& each : some)
-        tracker_.forget(each);
-      editor_.erase(std::span{some});
-      read_events();
-    }
+    erase(edits.erased);
     std::vector<bool> out;
     for (const auto some : edits.restored | std::views::chunk(session_entries_at_once))
       restore({some.begin(), some.end()}, out);
@@ -146,19 +142,28 @@ public:
     return out;
   }
 
+  void forget(const actors::ended_addresses& which, bool includes_tcp) {
+    read_events();
+    // The mappings first, or the next packet from outside would make its entry again.
+    const auto closed = nat_ ? nat_->close_mappings(which, keeping_up()) : std::vector<model::nat_socket>{};
+    read_events();
+    endings_.add(which, includes_tcp, closed, session_clock::now());
+  }
+
   /// @return when it has to be called again, if no event comes before.
   [[nodiscard]] std::optional<session_clock::time_point> look() {
     read_some();
+    erase(endings_.take_some(tracker_, session_clock::now()));
     for (; !to_soften_.empty() && to_soften_.front().first <= session_clock::now(); to_soften_.pop_front())
       editor_.make_lenient(to_soften_.front().second);
     const bool is_waiting = has_time_to_wait();
     if (!is_waiting)
       tell();
     auto out = nat_ ? std::optional{nat_->look(keeping_up())} : std::nullopt;
-    for (const auto& due :
-         {tracker_.next_due(), follower_.next_dump(), is_waiting ? std::optional{next_news_} : std::nullopt,
-          watch_.has_due() ? std::optional{session_clock::now()} : std::nullopt,
-          to_soften_.empty() ? std::nullopt : std::optional{to_soften_.front().first}})
+    for (const auto& due : {tracker_.next_due(), endings_.next_due(), follower_.next_dump(),
+                            is_waiting ? std::optional{next_news_} : std::nullopt,
+                            watch_.has_due() ? std::optional{session_clock::now()} : std::nullopt,
+                            to_soften_.empty() ? std::nullopt : std::optional{to_soften_.front().first}})
       if (due && (!out || *due < *out))
         out = due;
     return out;
@@ -200,6 +205,15 @@ private:
     for (auto [name, found] : std::views::zip(due, editor_.find(due)))
       tracker_.take(name, std::move(found));
     watch_.read_some(session_entries_at_once);
+  }
+
+  void erase(const std::vector<model::zoned_tuple>& originals) {
+    for (const auto some : originals | std::views::chunk(session_entries_at_once)) {
+      for (const auto& each : some)
+        tracker_.forget(each);
+      editor_.erase(std::span{some});
+      read_events();
+    }
   }
 
   /// The packets that still cross the function undo half of the leniency, so it is set once more behind them.
@@ -288,6 +302,7 @@ private:
   const std::shared_ptr<nat_function> nat_;
   conntrack_reservations reservations_{editor_};
   conntrack_watch watch_{editor_};
+  conntrack_endings endings_;
   std::deque<std::pair<session_clock::time_point, std::vector<model::zoned_tuple>>> to_soften_;
   std::function<void(actors::session_news)> listener_;
   session_clock::time_point next_news_{};
@@ -306,7 +321,7 @@ public:
       done(nat.set_pool(pool, at.keeping_up()));
     });
   }
-  void set_forwards(std::vector<model::nat_mapping> forwards) override {
+  void set_forwards(actors::forward_lists forwards) override {
     add([forwards = std::move(forwards)](nat_function& nat, worker& at) mutable {
       nat.set_forwards(std::move(forwards), at.keeping_up());
     });
@@ -400,6 +415,10 @@ void instance_conntrack::report_all(bool is_leaving) {
 
 void instance_conntrack::edit(actors::session_edits edits, std::function<void(std::vector<bool>)> done) {
   add([edits = std::move(edits), done = std::move(done)](worker& at) { done(at.edit(edits)); });
+}
+
+void instance_conntrack::forget(const actors::ended_addresses& which, bool includes_tcp) {
+  add([which, includes_tcp](worker& at) { at.forget(which, includes_tcp); });
 }
 
 actors::nat_table* instance_conntrack::nat() {

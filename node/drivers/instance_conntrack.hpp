@@ -40,6 +40,7 @@ public:
   void listen(std::function<void(actors::session_news)> listener) override;
   void report_all(bool is_leaving) override;
   void edit(actors::session_edits edits, std::function<void(std::vector<bool>)> done) override;
+  void forget(const actors::ended_addresses& which, bool includes_tcp) override;
   [[nodiscard]] actors::nat_table* nat() override;
   /// Nothing unless it is a carrier-grade NAT.
   [[nodiscard]] std::optional<nat_use> use_of_nat() const;

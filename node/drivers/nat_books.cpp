@@ -105,15 +105,24 @@ void nat_books::strand_if_outside(const entry_key& entry, socket_key outer) {
   news_.stranded.push_back({near.address, far.address, near.port, far.port, near.protocol});
 }
 
-void nat_books::set_forwards(std::vector<nat_mapping> forwards) {
+void nat_books::set_forwards(actors::forward_lists forwards) {
   std::vector<socket_key> changed;
-  for (const auto& each : std::exchange(forwards_, std::move(forwards)))
-    if (const auto known = mappings_.find(key_of_socket(each.outer));
-        known != mappings_.end() && std::exchange(known->second.is_forward, false))
-      changed.push_back(known->first);
-  for (const auto& each : forwards_)
+  const auto former = std::exchange(forwards_, std::move(forwards));
+  for (const auto* list : {&former.open, &former.barred})
+    for (const auto& each : *list)
+      if (const auto known = mappings_.find(key_of_socket(each.outer));
+          known != mappings_.end() && (known->second.is_forward || known->second.is_barred)) {
+        known->second.is_forward = known->second.is_barred = false;
+        changed.push_back(known->first);
+      }
+  for (const auto& each : forwards_.open)
     if (is_in_block(pool_, each)) {
       force(each).is_forward = true;
+      changed.push_back(key_of_socket(each.outer));
+    }
+  for (const auto& each : forwards_.barred)
+    if (is_in_block(pool_, each)) {
+      make(each).is_barred = true;
       changed.push_back(key_of_socket(each.outer));
     }
   for (const auto key : changed) {
@@ -123,13 +132,46 @@ void nat_books::set_forwards(std::vector<nat_mapping> forwards) {
   }
 }
 
+std::vector<nat_socket> nat_books::close(const actors::ended_addresses& which) {
+  std::vector<nat_socket> closed;
+  if (!pool_)
+    return closed;
+  for (const auto& [ended, before] : which.prefixes())
+    for (const auto& own : pool_->subscribers) {
+      if (!own.overlaps(ended))
+        continue;
+      const auto& both = own.length > ended.length ? own : ended;
+      for (std::uint32_t number = 0; number < std::uint32_t{1} << (32 - both.length); ++number)
+        if (const auto block = pool_->block_of(ip_address::v4(both.address.v4_value() + number)))
+          close_block(*block, before, closed);
+    }
+  return closed;
+}
+
+void nat_books::close_block(const model::port_block& block, time_point before, std::vector<nat_socket>& closed) {
+  const auto last = key_of_socket({block.address, block.last, UINT8_MAX});
+  for (auto at = mappings_.lower_bound(key_of_socket({block.address, block.first}));
+       at != mappings_.end() && at->first <= last;) {
+    auto& [key, its] = *at++;
+    if (its.is_forward || its.is_lingering || (its.since >= before && !its.is_closed))
+      continue;
+    closed.push_back(its.sockets.outer);
+    its.is_closed = true;
+    its.held_until = {};
+    settle(key);
+  }
+}
+
 void nat_books::adopt(std::span<const nat_mapping> stored, time_point now) {
   for (const auto& each : stored) {
     const auto key = key_of_socket(each.outer);
     if (const auto known = mappings_.find(key);
-        !is_in_block(pool_, each) || (known != mappings_.end() && known->second.is_forward))
+        !is_in_block(pool_, each) ||
+        (known != mappings_.end() && (known->second.is_forward || known->second.is_closed)))
       continue;
     auto& its = force(each);
+    if (its.since == time_point::max())
+      its.since = {};
     its.is_worth_storing = true;
     its.held_until = holds_.emplace_back(now + holding_time, key).first;
     settle(key);
@@ -158,26 +200,27 @@ nat_books::known_mapping& nat_books::force(const nat_mapping& sockets) {
   return out;
 }
 
-void nat_books::began(const conntrack_entry& entry) {
+void nat_books::began(const conntrack_entry& entry, time_point now) {
   const auto sockets = mapping_used_by(entry);
   if (!sockets)
     return;
-  const known_entry now{key_of_socket(sockets->outer), entry.id, dumps_};
-  const auto [at, is_new] = entries_.try_emplace(key_of_entry(entry.original), now);
-  const auto former = std::exchange(at->second, now);
-  if (is_new || former.outer != now.outer) {
+  const known_entry next{key_of_socket(sockets->outer), entry.id, dumps_};
+  const auto [at, is_new] = entries_.try_emplace(key_of_entry(entry.original), next);
+  const auto former = std::exchange(at->second, next);
+  if (is_new || former.outer != next.outer) {
     constexpr std::uint16_t dns_port = 53;
     auto& its = make(*sockets);
     const bool was_drawn = its.connections++ == 0 || its.sockets != *sockets;
     its.is_worth_storing |= sockets->outer.protocol == ip_protocol::udp && entry.original.destination_port != dns_port;
-    settle(now.outer);
+    its.since = std::min(its.since, entry.began(now));
+    settle(next.outer);
     if (was_drawn)
       discard_drawn(*sockets);
     if (!is_new)
       release(former);
   }
-  if (is_new || former.outer != now.outer || former.id != now.id)
-    strand_if_outside(at->first, now.outer);
+  if (is_new || former.outer != next.outer || former.id != next.id)
+    strand_if_outside(at->first, next.outer);
 }
 
 void nat_books::ended(const conntrack_entry& entry) {
@@ -221,7 +264,8 @@ void nat_books::settle(socket_key outer, bool has_events) {
   const bool is_in_place = draw && draw->address == its.sockets.inner.address, fits = is_in_place && !its.is_closed;
   if (!is_in_place)
     its.held_until = {};
-  const bool is_used = its.connections > 0 || its.held_until != time_point{}, stays = is_used || its.is_forward;
+  const bool is_used = its.connections > 0 || its.held_until != time_point{},
+             stays = is_used || its.is_forward || its.is_barred;
   if (const bool is_counted = is_used && fits; std::exchange(its.is_counted, is_counted) != is_counted)
     count(its.sockets, is_counted, has_events);
   if (const bool is_told = its.is_counted && its.is_worth_storing && !its.is_forward;

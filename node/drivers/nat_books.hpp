@@ -7,7 +7,7 @@
 //
 // It says what to change in the kernel, and changes nothing. What concerns all mappings is done in steps, between which
 // events may come; the containers are ordered, so that a walk can go on where it was, and none is ever rehashed.
-// Threading: none. Memory: about 220 bytes for each mapping, and 80 for each connection.
+// Threading: none. Memory: about 230 bytes for each mapping, and 80 for each connection.
 #pragma once
 
 #include "actors/edge/shared/nat_table.hpp"
@@ -32,7 +32,10 @@ public:
   /// It is in force for all mappings once step() has returned false. @param is_kernel_empty the table is a new one.
   void set_pool(model::nat_pool pool, bool is_kernel_empty);
   /// Cost: linear in the forwards.
-  void set_forwards(std::vector<model::nat_mapping> forwards);
+  void set_forwards(actors::forward_lists forwards);
+  /// Closes the mappings that these addresses had before their times, but for open forwards.
+  /// @return the public sockets of all their closed mappings. Cost: linear in these addresses and their mappings.
+  [[nodiscard]] std::vector<model::nat_socket> close(const actors::ended_addresses& which);
   /// Holds a former owner's mappings.
   void adopt(std::span<const model::nat_mapping> stored, time_point now);
   /// Has the next steps tell of the group's mappings.
@@ -44,7 +47,7 @@ public:
   void set_groups(std::set<std::uint16_t> groups) { groups_ = std::move(groups); }
 
   /// As of conntrack_listener. An entry may be told of many times.
-  void began(const conntrack_entry& entry);
+  void began(const conntrack_entry& entry, time_point now = std::chrono::steady_clock::now());
   void ended(const conntrack_entry& entry);
   void dump_began() noexcept { ++dumps_; }
   void dump_ended();
@@ -80,10 +83,14 @@ private:
   struct known_mapping {
     model::nat_mapping sockets;
     std::uint32_t connections = 0;
-    bool is_forward = false;
+    /// Of an open forward, and of a barred one.
+    bool is_forward = false, is_barred = false;
+    /// When its first connection began. The zero time: at a former owner.
+    time_point since = time_point::max();
     /// The zero time: it is not held.
     time_point held_until{};
-    /// It was a forward. Its connections keep the port, and no new one gets in: else a visitor could hold it open.
+    /// It was a forward, or a former holder's. Its connections keep the port, and no new one gets in: else a visitor
+    /// could hold it open.
     bool is_closed = false;
     /// A session restores a mapping of TCP, and one that has only asked DNS is not missed.
     bool is_worth_storing = false;
@@ -109,6 +116,7 @@ private:
   known_mapping& make(const model::nat_mapping& sockets);
   /// Its port leads to this inner socket from now on, and the socket to this port.
   known_mapping& force(const model::nat_mapping& sockets);
+  void close_block(const model::port_block& block, time_point before, std::vector<model::nat_socket>& closed);
   void release(const known_entry& entry);
   /// Brings the kernel, counts and news up to date with the mapping, and removes it if nothing keeps it.
   /// @param has_events not for a block that has moved, which is in the class's history.
@@ -128,7 +136,7 @@ private:
   std::uint32_t table_ = 0;
   std::deque<walk> walks_;
   std::set<std::uint16_t> groups_;
-  std::vector<model::nat_mapping> forwards_;
+  actors::forward_lists forwards_;
   /// By public socket; and by inner socket the public one that its new connections get.
   std::map<socket_key, known_mapping> mappings_;
   std::map<socket_key, socket_key> outward_;

@@ -104,7 +104,7 @@ TEST_CASE("a connection from outside keeps a mapping only once it is answered") 
 TEST_CASE("a former owner's mapping is held for five minutes, and a forward takes its port") {
   kept_books books;
   books.adopt_all({mapping_of(5000, 1030), mapping_of(5001, 1031)});
-  books.set_forwards({mapping_of(22, 1031), mapping_of(23, 1040)});
+  books.set_forwards({.open = {mapping_of(22, 1031), mapping_of(23, 1040)}});
   books.pass_until(morning + 299s);
   CHECK(leads_in(books, mapping_of(5000, 1030)));
   CHECK_FALSE(leads_in(books, mapping_of(5001, 1031)));
@@ -113,13 +113,46 @@ TEST_CASE("a former owner's mapping is held for five minutes, and a forward take
   CHECK(leads_in(books, mapping_of(22, 1031)));
 }
 
+TEST_CASE("a former holder's mappings are closed, with and without connections, and the next one's stay") {
+  kept_books books;
+  books.adopt_all({mapping_of(5000, 1030)});
+  books.began(outbound(5001, 1031), morning);
+  books.began(outbound(5001, 1031, 8), morning + 2s); // the next holder has the same socket
+  books.began(outbound(5002, 1032), morning + 2s);
+  books.set_forwards({.open = {mapping_of(22, 1033)}});
+  (void)books.take_news();
+  actors::ended_addresses ended;
+  ended.add(parse_prefix(GENERATE("10.1.0.0/32", "10.0.0.0/8")).value(), morning + 1s);
+  CHECK(books.close(ended) == std::vector{mapping_of(5000, 1030).outer, mapping_of(5001, 1031).outer});
+  CHECK_FALSE(leads_in(books, mapping_of(5000, 1030)));
+  CHECK_FALSE(leads_in(books, mapping_of(5001, 1031)));
+  CHECK(leads_in(books, mapping_of(5002, 1032)));
+  CHECK(leads_in(books, mapping_of(22, 1033)));
+  CHECK(books.take_news().mappings ==
+        std::vector{std::pair{mapping_of(5000, 1030), false}, {mapping_of(5001, 1031), false}});
+}
+
+TEST_CASE("a barred forward lets nobody in, and keeps its port from other sockets") {
+  kept_books books;
+  const auto forward = mapping_of(22, 1031);
+  books.set_forwards({.open = {forward}});
+  books.set_forwards({.barred = {forward}});
+  books.adopt_all({mapping_of(5000, 1031)});
+  CHECK(books.elements() == std::vector{taken_port(small_pool, forward.outer)});
+  books.set_forwards({.open = {forward}});
+  CHECK(leads_in(books, forward));
+  books.set_forwards({.barred = {forward}});
+  books.set_forwards({});
+  CHECK(books.elements().empty());
+}
+
 TEST_CASE("a forward that is removed lets nobody in, although it has connections") {
   kept_books books;
-  books.set_forwards({mapping_of(22, 1031)});
+  books.set_forwards({.open = {mapping_of(22, 1031)}});
   books.began(outbound(22, 1031));
   books.set_forwards({});
   CHECK(books.elements() == std::vector{taken_port(small_pool, mapping_of(22, 1031).outer)});
-  books.set_forwards({mapping_of(22, 1031)});
+  books.set_forwards({.open = {mapping_of(22, 1031)}});
   CHECK(leads_in(books, mapping_of(22, 1031)));
 }
 
@@ -155,7 +188,7 @@ TEST_CASE("a forward and an adoption edit only their own mappings, and only the 
     books.began(outbound(port, port));
   (void)books.take_edits();
   (void)books.take_news();
-  books.set_forwards({mapping_of(22, 1031)});
+  books.set_forwards({.open = {mapping_of(22, 1031)}});
   books.adopt_all({mapping_of(5000, 1032)});
   CHECK(books.take_edits().size() == 6);
   (void)books.take_news();
@@ -207,7 +240,8 @@ TEST_CASE("whatever comes and goes, also while the pool changes, the kernel mark
     const auto entry = outbound(draw(5000, 6), draw(1024, 32), draw(7, 3));
     const auto lot = random() % 40;
     if (lot == 0) {
-      books.set_forwards({mapping_of(draw(5000, 6), draw(1024, 32)), mapping_of(draw(5000, 6), draw(1024, 32))});
+      books.set_forwards(
+          {.open = {mapping_of(draw(5000, 6), draw(1024, 32)), mapping_of(draw(5000, 6), draw(1024, 32))}});
     } else if (lot == 1) {
       books.adopt_all({mapping_of(draw(5000, 6), draw(1024, 32))});
     } else if (lot == 2 && !is_changing) {

@@ -103,12 +103,22 @@ void nat_function::edit_blocks(element_edit::kind what, const model::nat_pool& o
   apply(edits, read_events);
 }
 
-void nat_function::set_forwards(std::vector<model::nat_mapping> forwards, const event_reader& read_events) {
+void nat_function::set_forwards(actors::forward_lists forwards, const event_reader& read_events) {
   {
     const std::scoped_lock lock{mutex_};
     books_.set_forwards(std::move(forwards));
   }
   flush(read_events);
+}
+
+std::vector<model::nat_socket> nat_function::close_mappings(const actors::ended_addresses& which,
+                                                            const event_reader& read_events) {
+  std::unique_lock lock{mutex_};
+  auto closed = books_.close(which);
+  lock.unlock();
+  if (!closed.empty())
+    flush(read_events);
+  return closed;
 }
 
 void nat_function::adopt(std::uint16_t group, const std::vector<model::nat_mapping>& mappings,

@@ -44,7 +44,10 @@ public:
   /// As of actors::nat_table. The kernel has each change when the call returns.
   void listen(std::function<void(actors::nat_news)> listener) { listener_ = std::move(listener); }
   [[nodiscard]] std::string set_pool(const model::nat_pool& pool, const event_reader& read_events);
-  void set_forwards(std::vector<model::nat_mapping> forwards, const event_reader& read_events);
+  void set_forwards(actors::forward_lists forwards, const event_reader& read_events);
+  /// As nat_books::close().
+  [[nodiscard]] std::vector<model::nat_socket> close_mappings(const actors::ended_addresses& which,
+                                                              const event_reader& read_events);
   void adopt(std::uint16_t group, const std::vector<model::nat_mapping>& mappings, const event_reader& read_events);
   /// @param order what ownership() has said to these groups.
   void allocate(const std::set<std::uint16_t>& groups, nat_ownership::order order, const event_reader& read_events);

@@ -96,7 +96,7 @@ TEST_CASE_METHOD(bare_cgnat, "the kernel has all adopted mappings before their g
 }
 
 TEST_CASE_METHOD(bare_cgnat, "a forward that was removed while no edge ran is gone when the next one has the pool") {
-  table().set_forwards({forward});
+  table().set_forwards({.open = {forward}});
   allocate({0});
   conntrack->close();
   REQUIRE(listed(nat_sets::kept.inward).size() == 1);
@@ -105,7 +105,7 @@ TEST_CASE_METHOD(bare_cgnat, "a forward that was removed while no edge ran is go
 }
 
 TEST_CASE_METHOD(bare_cgnat, "a NAT whose table was deleted makes it anew, with its forwards") {
-  table().set_forwards({forward});
+  table().set_forwards({.open = {forward}});
   allocate({0});
   REQUIRE(run_checked({.argv = {"nsenter", "--net=" + namespace_path(name), "nft", "flush", "ruleset"}}));
   allocate({0});

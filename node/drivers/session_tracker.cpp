@@ -12,7 +12,7 @@ using model::tcp_state;
 
 void session_tracker::see(const conntrack_entry& entry, bool is_listed) {
   const bool is_tcp = entry.original.protocol == ip_protocol::tcp;
-  if ((!is_tcp && entry.original.protocol != ip_protocol::udp) || !is_traffic_(entry))
+  if (!is_traffic_(entry))
     return;
   const model::zoned_tuple name{entry.original, entry.original_zone};
   auto known = entries_.find(name);
@@ -24,7 +24,11 @@ void session_tracker::see(const conntrack_entry& entry, bool is_listed) {
   if (is_new && is_closed)
     return;
   if (is_new)
-    known = entries_.emplace(name, tracked{.timeout_if_active = is_listed ? 0s : entry.timeout - 1s}).first;
+    known = entries_
+                .emplace(name, tracked{.began = entry.began(now_),
+                                       .timeout_if_active = is_listed ? 0s : entry.timeout - 1s,
+                                       .responder = entry.reply.source})
+                .first;
   auto& its = known->second;
   const bool was_expected = !is_new && !its.id;
   const bool has_other_state = std::exchange(its.state, entry.state.value_or(its.state)) != its.state;
@@ -68,6 +72,8 @@ void session_tracker::dump_ended() {
 }
 
 void session_tracker::schedule(by_original::value_type& entry, clock::time_point when) {
+  if (const auto protocol = entry.first.tuple.protocol; protocol != ip_protocol::tcp && protocol != ip_protocol::udp)
+    return;
   if (std::exchange(entry.second.due_at, when) != when)
     appointments_.emplace(when, entry.first);
   // Those of entries that have ended would else stay for minutes.
@@ -84,27 +90,41 @@ void session_tracker::report_all(bool is_leaving) {
   sweep_ = sweep{now_};
 }
 
+bool session_tracker::walk(this auto& self, place& at, std::size_t buckets, const auto& visit) {
+  auto& entries = self.entries_;
+  if (at.buckets != entries.bucket_count())
+    at = {0, entries.bucket_count()};
+  for (const auto last = std::min(at.buckets, at.bucket + buckets); at.bucket < last; ++at.bucket)
+    std::for_each(entries.begin(at.bucket), entries.end(at.bucket), visit);
+  return at.bucket < at.buckets;
+}
+
+bool session_tracker::visit_some(place& at, std::size_t buckets,
+                                 const std::function<void(const open_entry&)>& visit) const {
+  return walk(at, buckets, [&](const by_original::value_type& each) {
+    visit({each.first, each.second.responder, each.second.began});
+  });
+}
+
 void session_tracker::sweep_some(std::size_t most) {
-  if (!sweep_)
-    return;
-  auto& [asked, bucket, buckets] = *sweep_;
-  if (std::exchange(buckets, entries_.bucket_count()) != entries_.bucket_count())
-    bucket = 0;
-  for (const auto end = std::min(buckets, bucket + (4 * most)); bucket < end; ++bucket)
-    for (auto each = entries_.begin(bucket); each != entries_.end(bucket); ++each)
-      if (is_leaving_ || each->second.is_reported)
-        schedule(*each, asked);
-  if (bucket == buckets)
+  const auto make_due = [this](by_original::value_type& each) {
+    if (is_leaving_ || each.second.is_reported)
+      schedule(each, sweep_->asked);
+  };
+  if (sweep_ && !walk(sweep_->at, 4 * most, make_due))
     sweep_.reset();
 }
 
 void session_tracker::expect(const model::connection& entry) {
   changed_.erase(entry.original);
-  auto& made =
-      *entries_
-           .insert_or_assign(entry.original,
-                             tracked{.seen_in = dumps_, .state = entry.state, .is_young = false, .is_reported = true})
-           .first;
+  auto& made = *entries_
+                    .insert_or_assign(entry.original, tracked{.seen_in = dumps_,
+                                                              .began = now_,
+                                                              .state = entry.state,
+                                                              .is_young = false,
+                                                              .is_reported = true,
+                                                              .responder = entry.reply.tuple.source})
+                    .first;
   schedule(made, now_ + std::min<clock::duration>(entry.timeout + 1s, longest_rest));
 }
 

@@ -4,9 +4,9 @@
 // Events say only that something has happened, and none comes for a packet that changes no state. So an entry is read
 // when it has lived for a second, after each later event, and when it would time out. Worth storing is a TCP entry
 // that is established or half closed then, and a UDP entry that has had packets after its first half second. Short
-// connections and DNS queries thus cost no write.
+// connections and DNS queries thus cost no write. Pings are known too, and never stored.
 //
-// Memory: 150 bytes for each open entry. Threading: one thread at a time.
+// Memory: 180 bytes for each open entry. Threading: one thread at a time.
 
 #include "actors/edge/shared/session_table.hpp"
 #include "node/drivers/conntrack_follower.hpp"
@@ -55,26 +55,42 @@ public:
   [[nodiscard]] std::optional<clock::time_point> next_due() const;
   [[nodiscard]] actors::session_news take_news();
 
+  struct open_entry {
+    const model::zoned_tuple& original;
+    /// The source of its replies, which behind a forward is not the original's destination.
+    const ip_address& responder;
+    clock::time_point began;
+  };
+  /// How far a walk has come. It begins anew when the entries have been rehashed.
+  struct place {
+    std::size_t bucket = 0, buckets = 0;
+  };
+  /// Calls `visit` with the entries of the next buckets. @return whether more follow.
+  bool visit_some(place& at, std::size_t buckets, const std::function<void(const open_entry&)>& visit) const;
+
 private:
   struct tracked {
     /// Nothing until the event of one that is expected has come.
     std::optional<std::uint32_t> id{};
     std::uint32_t seen_in = 0;
-    clock::time_point due_at{};
+    clock::time_point began{}, due_at{};
     /// Of UDP: what is left of its time-out at the first reading if it has had packets lately. 0: it has had.
     std::chrono::seconds timeout_if_active{0};
     model::tcp_state state = model::tcp_state::none;
     bool is_young = true, is_reported = false;
+    ip_address responder{};
   };
   using by_original = std::unordered_map<model::zoned_tuple, tracked, model::hash_of_zoned_tuple>;
   using appointment = std::pair<clock::time_point, model::zoned_tuple>;
 
-  /// How far report_all() has come. It begins anew when the entries have been rehashed.
+  /// Of report_all().
   struct sweep {
     clock::time_point asked;
-    std::size_t bucket = 0, buckets = 0;
+    place at{};
   };
 
+  /// As visit_some(), with each element of `entries_`.
+  bool walk(this auto& self, place& at, std::size_t buckets, const auto& visit);
   void sweep_some(std::size_t most);
   void see(const conntrack_entry& entry, bool is_listed);
   void schedule(by_original::value_type& entry, clock::time_point when);

@@ -2,6 +2,7 @@
 
 #include "base/fields/json.hpp"
 
+#include <cctype>
 #include <spdlog/fmt/fmt.h>
 
 #include <algorithm>
@@ -76,6 +77,15 @@ std::string cell_of(const fields::type& of, const void* value) {
     return out.empty() ? "-" : out;
   default: fields::append_json(out, of, value); return out;
   }
+}
+
+/// A spreadsheet takes what begins with `=`, `+`, `-` or `@` for a formula, and `007` or `1-2` for a number or a date.
+std::string spreadsheet_cell(const std::string& text) {
+  const auto first = static_cast<unsigned char>(text[0]);
+  std::string out = std::isalpha(first) != 0 || first > 0x7f ? "\"" : "\"'";
+  for (const char each : text)
+    out.append(each == '"' ? 2 : 1, each);
+  return out + '"';
 }
 
 std::string shown_seconds(double seconds) {

@@ -28,6 +28,9 @@ template <class T>
   return cell_of(fields::type_of<T>(), &value);
 }
 
+/// One cell of CSV that stays text in a spreadsheet.
+[[nodiscard]] std::string spreadsheet_cell(const std::string& text);
+
 /// Columns of a terminal that `text` takes: its UTF-8 code points, for the text we print.
 [[nodiscard]] std::size_t width(const std::string& text);
 

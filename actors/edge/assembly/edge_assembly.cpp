@@ -74,6 +74,7 @@ caf::actor start_translation_keeper(const edge_assembly& edge, caf::local_actor&
 caf::actor start_session_keeper(const edge_assembly& edge, caf::local_actor& parent) {
   auto settings = at_node(edge, *edge.sessions);
   settings.tags = edge.kept.tags;
+  settings.sets = edge.kept.sets;
   return parent.spawn<session_keeper>(settings, edge.driver, edge.client(), edge.directory);
 }
 

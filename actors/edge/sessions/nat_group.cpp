@@ -1,5 +1,7 @@
 #include "actors/edge/sessions/nat_group.hpp"
 
+#include "actors/model/flow_ending.hpp"
+
 namespace glocal::actors {
 namespace {
 
@@ -49,9 +51,15 @@ void nat_group::read_mappings() {
 }
 
 void nat_group::take(const store::scan_page& page) {
+  // A row does not say whose it was, so none counts whose address has just ended.
+  const auto has_ended = [ended = context_.lately_ended.find(nat_.tenant), none = context_.lately_ended.end(),
+                          oldest = context_.now() - model::flow_ending::lifetime](const ip_address& inner) {
+    return ended != none && ended->second.has(inner, oldest);
+  };
   for (const auto& row : page.entries) {
     const auto mapping = model::decode<model::nat_mapping>(row.value);
-    if (mapping && nat_.pool.subscriber_at(mapping->outer.address, mapping->outer.port) == mapping->inner.address)
+    if (mapping && nat_.pool.subscriber_at(mapping->outer.address, mapping->outer.port) == mapping->inner.address &&
+        !has_ended(mapping->inner.address))
       found_.push_back(*mapping);
     else
       rows_.erase_former(row.key, row.version);

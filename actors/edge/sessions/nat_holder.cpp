@@ -31,15 +31,12 @@ nat_holder::nat_holder(const session_context& context, state_client& state, sess
                                     [this](const state_event&) {
                                       are_owners_stale_ = true;
                                       context_.look_soon();
-                                    })},
-      forwards_watch_{context.store.watch(store::table::sets, model::nat_keys::forwards_of(nat_.name),
-                                          [this](const store::watch_event& event) { follow_forward(event); })} {
+                                    })} {
   table_.listen(guard_.posted<nat_news>(context_, [this](nat_news news) { take(std::move(news)); }));
 }
 
 nat_holder::~nat_holder() {
   state_.unsubscribe(owners_watch_);
-  context_.store.unwatch(forwards_watch_);
 }
 
 void nat_holder::take(nat_news news) {
@@ -72,19 +69,6 @@ void nat_holder::end_misplaced(const std::vector<five_tuple>& dropped) {
       endings_.add(each);
 }
 
-void nat_holder::follow_forward(const store::watch_event& event) {
-  using kind = store::watch_event::kind;
-  if (event.what != kind::put && event.what != kind::erase && event.what != kind::live)
-    return;
-  has_all_forwards_ |= event.what == kind::live;
-  forwards_.erase(event.entry.key);
-  if (const auto forward =
-          event.what == kind::put ? model::decode<model::nat_mapping>(event.entry.value) : std::nullopt)
-    forwards_.emplace(event.entry.key, *forward);
-  are_forwards_due_ = true;
-  context_.look_soon();
-}
-
 void nat_holder::put_all_again() {
   for (auto& group : groups_ | std::views::values)
     group.rows().put_all_again();
@@ -95,9 +79,9 @@ void nat_holder::look(const holder_view& view, const std::set<std::string>& unre
   // A class that is made anew with other groups has other instances.
   if (const auto* now = view.vnf_class; now != nullptr && now->nat && now->nat->groups == nat_.pool.groups)
     is_pool_due_ |= std::exchange(nat_.pool, *now->nat) != *now->nat;
-  if (has_all_forwards_ && std::exchange(are_forwards_due_, false))
-    table_.set_forwards(forwards_ | std::views::values | std::ranges::to<std::vector>());
-  if (has_all_forwards_) // or a forwarded port could be given out
+  if (auto forwards = forwards_.take_change())
+    table_.set_forwards(std::move(*forwards));
+  if (forwards_.has_all()) // or a forwarded port could be given out
     give_pool();
   paths_.follow_services();
   endings_.write_some();

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "actors/edge/sessions/nat_endings.hpp"
+#include "actors/edge/sessions/nat_forwards.hpp"
 #include "actors/edge/sessions/nat_group.hpp"
 #include "actors/edge/sessions/nat_pulse.hpp"
 #include "actors/edge/sessions/nat_sharing.hpp"
@@ -24,6 +25,8 @@ public:
 
   /// Does what is due, and asks for the next call. @param unreachable edges that do not answer this one.
   void look(const holder_view& view, const std::set<std::string>& unreachable);
+  /// These addresses have ended, and may get other holders.
+  void expect_other_holders(const ended_addresses& of) { forwards_.expect_change(of); }
   /// The function has ended.
   void resign() { pulse_.resign(); }
   /// The lease has taken all rows with it.
@@ -40,7 +43,6 @@ private:
 
   void take(nat_news news);
   void end_misplaced(const std::vector<five_tuple>& dropped);
-  void follow_forward(const store::watch_event& event);
   void give_pool();
   [[nodiscard]] model::nat_member::demand demand_of(const model::vnf_instance& row) const;
   void keep_owners(const nat_outlook& seen);
@@ -60,13 +62,11 @@ private:
   nat_pulse pulse_;
   nat_paths paths_{context_, state_, nat_.name, instance_};
   nat_endings endings_{context_, nat_.tenant};
+  nat_forwards forwards_{context_, nat_, instance_};
 
   /// Whether the function has any pool, has yet to get the present one, and is getting one.
   bool has_pool_ = false, is_pool_due_ = true, is_giving_pool_ = false;
   time_point next_pool_{};
-  /// By key.
-  std::map<std::string, model::nat_mapping> forwards_;
-  bool has_all_forwards_ = false, are_forwards_due_ = false;
 
   model::nat_owners owners_;
   store::revision owners_version_ = 0;
@@ -88,7 +88,6 @@ private:
   std::optional<session_context::time_point> tell_at_;
   callback_guard guard_;
   subscription_id owners_watch_;
-  store::watch_id forwards_watch_;
 };
 
 } // namespace glocal::actors

@@ -2,6 +2,8 @@
 // What the parts of the session keeper share. Threading: used only from within the keeper, but for `post`.
 
 #include "actors/edge/sessions/session_rules.hpp"
+#include "actors/edge/shared/edge_sets.hpp"
+#include "actors/edge/shared/ended_addresses.hpp"
 #include "actors/edge/shared/path_tags.hpp"
 #include "actors/model/bypass.hpp"
 #include "dataplane/wire/flow_projection.hpp"
@@ -26,6 +28,8 @@ struct session_keeper_settings {
   dataplane::flow_projection projection = dataplane::flow_projection::five_tuple;
   /// The switch agent's. Not null.
   std::shared_ptr<path_tags> tags = std::make_shared<path_tags>();
+  /// The edge's. Not null.
+  std::shared_ptr<edge_sets> sets = std::make_shared<edge_sets>();
   session_rules rules{};
   /// To the edges that use grants of bypass. Without it there are none.
   runtime::transport transport{};
@@ -46,6 +50,8 @@ struct session_context {
   const session_keeper_settings& settings;
   store::store& store;
   session_counts& counts;
+  /// By tenant, those of the last minute or two.
+  const std::map<model::tenant_id, ended_addresses>& lately_ended;
   std::function<time_point()> now;
   std::function<void(std::string)> note_error;
   /// Has the keeper run this, unless it has ended. Any thread may call it, and a copy of it, at any time.

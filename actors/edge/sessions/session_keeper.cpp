@@ -39,6 +39,7 @@ session_context session_keeper::make_context() {
   return {.settings = settings_,
           .store = store_,
           .counts = counts_,
+          .lately_ended = lately_ended_,
           .now = [this] { return clock().now(); },
           .note_error = [this](std::string what) { note_error(std::move(what)); },
           .post =
@@ -90,6 +91,7 @@ caf::behavior session_keeper::make_behavior() {
         looks_later_ = false;
         look();
       },
+      [this](const addresses_ended& news) { take(news); },
       [this](const dataplane::end_flows& order) {
         for (auto& [name, its] : instances_)
           its.holder->writer().forget_ended(*order.which);
@@ -144,8 +146,42 @@ session_holder::listener session_keeper::listener_for(const std::string& instanc
     request(agent, admission_timeout, admit_paths{instance, paths})
         .then([done] { done(); }, [done](const caf::error&) { done(); });
   };
-  return {[this, instance] { tell(edge_names::vnf_host(settings_.node), sessions_restored{instance}); },
-          [this, instance] { tell(edge_names::path_keeper(settings_.node), sessions_stored{instance}); }, admit};
+  const auto restored = [this, instance] {
+    for (const auto& [tenant, which] : lately_ended_) // a function that has outlived its edge's process has missed them
+      forget(instances_.at(instance), tenant, which, true);
+    tell(edge_names::vnf_host(settings_.node), sessions_restored{instance});
+  };
+  return {restored, [this, instance] { tell(edge_names::path_keeper(settings_.node), sessions_stored{instance}); },
+          admit};
+}
+
+void session_keeper::take(const addresses_ended& news) {
+  if (const auto now = clock().now(); now >= next_pruning_) {
+    next_pruning_ = now + model::flow_ending::lifetime;
+    for (auto& each : lately_ended_ | std::views::values)
+      each.keep_since(now - model::flow_ending::lifetime);
+  }
+  for (const auto& [tenant, which] : news.by_tenant) {
+    lately_ended_[tenant].add(which);
+    for (auto& its : instances_ | std::views::values)
+      forget(its, tenant, which, news.includes_tcp);
+  }
+  look_soon();
+}
+
+/// Conntrack knows no tenants. A function that also serves another one forgets only the sessions whose flows' rows have
+/// gone (session_writer::forget_ended).
+void session_keeper::forget(held_instance& its, model::tenant_id tenant, const ended_addresses& which,
+                            bool includes_tcp) {
+  const auto& owner = its.holder->owner();
+  const bool is_for_tenant =
+      its.nat ? its.nat->vnf_class().tenant == tenant
+              : std::ranges::all_of(owner.paths | std::views::values, [&](auto each) { return each == tenant; });
+  if (!is_for_tenant || which.empty() || (owner.table->nat() != nullptr && !its.nat))
+    return;
+  owner.table->forget(which, includes_tcp);
+  if (its.nat)
+    its.nat->expect_other_holders(which);
 }
 
 void session_keeper::follow_path(const std::string& instance, const state_event& event) {

@@ -49,6 +49,8 @@ private:
   [[nodiscard]] session_context make_context();
   void keep(const model::vnf_instance& instance);
   [[nodiscard]] session_holder::listener listener_for(const std::string& instance);
+  void take(const addresses_ended& news);
+  void forget(held_instance& its, model::tenant_id tenant, const ended_addresses& which, bool includes_tcp);
   void follow_path(const std::string& instance, const state_event& event);
   void look();
   void look_at_nat(held_instance& its, holder_view& view);
@@ -69,6 +71,8 @@ private:
   caf::actor heartbeats_;
   state_client state_{*this, directory_->find(store_cache_name)};
   session_counts counts_;
+  std::map<model::tenant_id, ended_addresses> lately_ended_;
+  session_context::time_point next_pruning_{};
   const session_context context_ = make_context();
   /// By instance, the paths that name it.
   std::map<std::string, std::map<model::path_id, versioned_path>> paths_;

@@ -4,6 +4,7 @@
 // Threading: as the instance's session_table, and in one order with its calls.
 #pragma once
 
+#include "actors/edge/shared/ended_addresses.hpp"
 #include "actors/model/nat_rows.hpp"
 
 #include <chrono>
@@ -41,6 +42,12 @@ struct nat_news {
   }
 };
 
+struct forward_lists {
+  std::vector<model::nat_mapping> open{};
+  /// Nothing comes in by their ports, and no socket gets them.
+  std::vector<model::nat_mapping> barred{};
+};
+
 class nat_table {
 public:
   virtual ~nat_table() = default;
@@ -51,7 +58,7 @@ public:
   /// nothing.
   virtual void set_pool(model::nat_pool pool, std::function<void(std::string)> done) = 0;
   /// Replaces the former ones. Those outside their subscribers' blocks are ignored.
-  virtual void set_forwards(std::vector<model::nat_mapping> forwards) = 0;
+  virtual void set_forwards(forward_lists forwards) = 0;
   /// Keeps these mappings for as long as one of UDP lasts. Then all mappings of the group are reported.
   virtual void adopt(std::uint16_t group, std::vector<model::nat_mapping> mappings) = 0;
   /// The function gives out ports of these groups and of no others, while it has a lease under this serial. Only a

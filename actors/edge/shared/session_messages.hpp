@@ -1,6 +1,7 @@
 #pragma once
 // What the session keeper and the other actors of its edge say to each other.
 
+#include "actors/edge/shared/ended_addresses.hpp"
 #include "actors/model/model.hpp"
 
 #include <caf/allowed_unsafe_message_type.hpp>
@@ -40,8 +41,15 @@ struct admit_paths {
   std::set<model::path_id> paths;
 };
 
+/// Ending watcher → session keeper: as session_table::forget().
+struct addresses_ended {
+  std::map<model::tenant_id, ended_addresses> by_tenant{};
+  bool includes_tcp = false;
+};
+
 } // namespace glocal::actors
 
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::addresses_ended)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::keep_sessions)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::sessions_restored)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(glocal::actors::session_keeper_started)

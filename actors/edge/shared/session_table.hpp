@@ -4,6 +4,7 @@
 // Threading: any thread may call, and no call blocks. Calls are carried out in their order. Callbacks come one at a
 // time, in the order of what they tell, on a thread of the table's choice.
 
+#include "actors/edge/shared/ended_addresses.hpp"
 #include "actors/model/session.hpp"
 
 #include <cstdint>
@@ -63,6 +64,10 @@ public:
   virtual void report_all(bool is_leaving) = 0;
   /// @param done gets, for each of `restored`, whether the function has it now. It is not called after has_closed.
   virtual void edit(session_edits edits, std::function<void(std::vector<bool>)> done) = 0;
+  /// Erases the entries that these addresses have begun or got before their times, also those that were never reported.
+  /// A carrier-grade NAT closes their mappings too. A table that does not know when its entries began does nothing.
+  /// @param includes_tcp or else TCP's entries stay, for the resets to pass.
+  virtual void forget(const ended_addresses& /*which*/, bool /*includes_tcp*/) {}
   /// Null unless the function is a carrier-grade NAT. It lives as long as this.
   [[nodiscard]] virtual nat_table* nat() { return nullptr; }
 };

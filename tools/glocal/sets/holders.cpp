@@ -1,51 +1,15 @@
-// subscriber show --at: who held an address when, as the gateways have reported it.
+// subscriber show --at: who held an address when.
 
 #include "base/net.hpp"
 #include "tools/glocal/clusters.hpp"
-#include "tools/glocal/sets/set_commands.hpp"
+#include "tools/glocal/sets/nat_commands.hpp"
 #include "tools/glocal/table.hpp"
 
-#include <ctime>
 #include <format>
 #include <iostream>
-#include <sstream>
 
 namespace glocal::cli {
 namespace {
-
-using wall_ms = std::chrono::sys_time<std::chrono::milliseconds>;
-
-template <class Time>
-std::optional<Time> read_time(const std::string& text, const std::string& form) {
-  std::istringstream in{text};
-  Time out;
-  return in >> std::chrono::parse(form, out) && in.peek() == EOF ? std::optional{out} : std::nullopt;
-}
-
-/// RFC 3339, where the seconds and the zone may be left out; or seconds since 1970.
-std::optional<wall_ms> time_in(std::string text) {
-  constexpr std::size_t date_bytes = 10, most_digits = 10;
-  if (const auto digits = text.substr(text.starts_with('@') ? 1 : 0);
-      digits.size() >= most_digits - 1 && digits.size() <= most_digits &&
-      digits.find_first_not_of("0123456789") == std::string::npos)
-    return wall_ms{std::chrono::seconds{std::stoll(digits)}};
-  if (text.size() > date_bytes && text[date_bytes] == ' ')
-    text[date_bytes] = 'T';
-  for (const std::string form : {"%FT%T", "%FT%R"}) {
-    for (const auto* zone : {"Z", "%Ez", "%z", " %Ez", " %z", " UTC"})
-      if (const auto read = read_time<wall_ms>(text, form + zone))
-        return read;
-    if (const auto local = read_time<wall_ms>(text, form)) { // mktime() knows $TZ, which <chrono> does not
-      const auto seconds = std::chrono::floor<std::chrono::seconds>(*local);
-      const std::time_t as_if_utc = seconds.time_since_epoch().count();
-      std::tm parts{};
-      ::gmtime_r(&as_if_utc, &parts);
-      parts.tm_isdst = -1;
-      return wall_ms{std::chrono::seconds{std::mktime(&parts)}} + (*local - seconds);
-    }
-  }
-  return std::nullopt;
-}
 
 std::string utc_text(wall_ms when) {
   return std::format("{:%FT%TZ}", std::chrono::floor<std::chrono::seconds>(when));
@@ -72,18 +36,14 @@ std::string holders_table(const std::vector<api::address_holder>& found) {
   return out.text();
 }
 
-std::optional<wall_ms> read_past_time(const std::string& text) {
-  constexpr std::chrono::sys_days latest = std::chrono::year{2200} / 1 / 1;
-  if (const auto when = time_in(text); when && *when >= wall_ms{} && *when <= latest)
-    return when;
-  complain("'" + text + "' is not a time; write 2027-01-08T14:30:00Z, '2027-01-08 15:30' or seconds since 1970");
-  return std::nullopt;
-}
-
 int subscriber_history(const set_options& options, const std::string& wanted, const std::string& time) {
-  const auto when = read_past_time(time);
-  if (!when)
+  if (is_public_socket(wanted))
+    return nat_who(options, {.outer = wanted, .at = time});
+  const auto when = time_in(time, clock_zone::local());
+  if (!when) {
+    complain(when.error());
     return usage;
+  }
   int code = done;
   auto nodes = reach_sets(options, code);
   if (!nodes)
@@ -97,7 +57,7 @@ int subscriber_history(const set_options& options, const std::string& wanted, co
   else if (!holders.empty())
     std::cout << holders_table(holders);
   if (holders.empty())
-    complain(std::format("no gateway has reported a session of '{}' that lasted at {}", wanted, utc_text(*when)));
+    complain(std::format("the history has nothing of '{}' at {}", wanted, utc_text(*when)));
   return holders.empty() ? no_match : done;
 }
 

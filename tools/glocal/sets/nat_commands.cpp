@@ -27,6 +27,7 @@ struct shown_nats {
 struct forward_request {
   std::string protocol, public_, to;
   std::uint32_t tenant = 0;
+  std::optional<std::string> holder;
 };
 
 std::vector<nat_instance_at_edge> nat_instances(const node::cluster_state& state, const std::string& query = {}) {
@@ -62,28 +63,21 @@ int show_nat_answer(const set_options& options, const api::route<Answer>& route,
   return code;
 }
 
-std::string remark_on(const api::nat_port_user& candidate) {
-  using enum api::holder_time;
-  const auto holder = candidate.holder;
-  std::string out = holder == before     ? "held the address before that time"
-                    : holder == after    ? "held the address after that time"
-                    : holder == labelled ? "a set's label today; no gateway has reported a holder"
-                    : holder == unknown  ? "no gateway has reported a holder"
-                                         : "";
-  if (candidate.moved)
-    out += std::string{out.empty() ? "" : "; "} + "its block had moved, and still had connections";
-  return out;
+} // namespace
+
+bool is_public_socket(const std::string& text) {
+  const auto colon = text.find(':');
+  return colon != std::string::npos && colon + 1 < text.size() && parse_ip(text.substr(0, colon)) &&
+         text.find_first_not_of("0123456789", colon + 1) == std::string::npos;
 }
 
 std::string forwards_table(const std::vector<api::listed_forward>& forwards) {
-  table out{{"PROTOCOL", "PUBLIC", "TO", "CLASS", "TENANT", "STATE"}};
+  table out{{"PROTOCOL", "PUBLIC", "TO", "HOLDER", "CLASS", "TENANT", "STATE"}};
   for (const auto& each : forwards)
-    out.add({each.protocol, each.public_, each.to, each.class_, cell_of(each.tenant),
-             each.in_force ? "in force" : "outside the block"});
+    out.add({each.protocol, each.public_, each.to, cell_of(each.holder), each.class_, cell_of(each.tenant),
+             each.in_force ? "in force" : "not in force: " + each.why_not});
   return out.text();
 }
-
-} // namespace
 
 int nat_list(const set_options& options) {
   constexpr api::route<shown_nats> route{api::nat_routes.list};
@@ -111,38 +105,6 @@ int nat_list(const set_options& options) {
     out << pools.text() << '\n' << instances.text() << (has_full ? '\n' + full.text() : "");
     return done;
   });
-}
-
-int nat_who(const set_options& options, const std::string& outer, const std::optional<std::string>& time) {
-  auto query = "public=" + query_value(outer);
-  if (time) {
-    const auto when = read_past_time(*time);
-    if (!when)
-      return usage;
-    query += fmt::format("&at={}", when->time_since_epoch().count());
-  }
-  const auto print = [](store_nodes& nodes, api::nat_port_users& body, std::ostream& out) {
-    if (body.candidates.empty()) {
-      complain(fmt::format("{} was in no subscriber's block at {}", body.public_, utc_cell(body.at_ms)));
-      return no_match;
-    }
-    table found{{"ADDRESS", "SUBSCRIBER", "SINCE", "UNTIL", "BLOCK", "CLASS", "REMARK"}};
-    for (auto& each : body.candidates) {
-      if (each.holder == api::holder_time::unknown)
-        for (const auto& member : find_members(nodes, each.address).body.members)
-          if (!member.label.empty()) {
-            each.label = member.label;
-            each.holder = api::holder_time::labelled;
-          }
-      found.add({each.address, cell_of(each.label), each.held ? utc_cell(each.held->since_ms) : "-",
-                 each.held ? utc_cell(each.held->until_ms) : "-", each.block, each.class_, remark_on(each)});
-    }
-    out << found.text();
-    if (body.candidates.size() > 1)
-      out << "\nThe history can't tell which of these " << body.candidates.size() << " had the port.\n";
-    return done;
-  };
-  return show_nat_answer(options, api::nat_routes.who, {query}, print);
 }
 
 int nat_export(const set_options& options) {
@@ -174,11 +136,13 @@ int nat_list_forwards(const set_options& options) {
 }
 
 int nat_change_forward(const set_options& options, const forward_options& wanted) {
-  const request sent{.body = fields::to_json(forward_request{wanted.protocol, wanted.outer, wanted.to, wanted.tenant})};
+  const request sent{
+      .body = fields::to_json(forward_request{wanted.protocol, wanted.outer, wanted.to, wanted.tenant, wanted.holder})};
   const auto print = [](store_nodes&, const auto& body, std::ostream& out) {
     out << body.protocol << ' ' << body.public_;
     if constexpr (requires { body.to; })
-      out << " is forwarded to " << body.to << '\n';
+      out << " is forwarded to " << body.to << " while " << (body.holder.empty() ? "nobody" : body.holder)
+          << " holds that address" << (body.in_force ? "" : "; at present " + body.why_not) << '\n';
     else
       out << " is no longer forwarded\n";
     return done;

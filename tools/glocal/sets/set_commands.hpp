@@ -57,8 +57,6 @@ int subscriber_disconnect(const set_options& options, const std::string& wanted,
 /// The cluster's nodes, if the store answers within some seconds; else the reason is printed. A command may then wait
 /// for its whole timeout, as a large set takes minutes.
 [[nodiscard]] std::optional<store_nodes> reach_sets(const set_options& options, int& code);
-/// What a user has typed after `--at`. If it is no time, that is printed.
-[[nodiscard]] std::optional<std::chrono::sys_time<std::chrono::milliseconds>> read_past_time(const std::string& text);
 /// Of milliseconds since 1970; `-` for none.
 [[nodiscard]] std::string utc_cell(std::optional<std::int64_t> ms);
 /// `GET sets/find` for an address, a prefix or a label.

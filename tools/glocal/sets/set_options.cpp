@@ -108,8 +108,38 @@ void add_forward_commands(const set_command_maker& maker, command nat) {
   add.add_option("TO", &wanted.to, "the subscriber's address and port")
       .required()
       .check([](const std::string& text) -> std::string { return text.empty() ? "write ADDRESS:PORT" : ""; });
-  add_format(maker.add(forward, "ls", "List the forwards", "  glocal nat forward ls", nat_list_forwards),
+  add.add_option("--holder", &wanted.holder,
+                 "in force only while this name holds the address; by default its present holder")
+      .option_text("NAME");
+  add_format(maker.add(forward, "ls", "List the forwards, with their holders and why one is not in force",
+                       "  glocal nat forward ls", nat_list_forwards),
              maker.options().how.format);
+}
+
+void add_who_command(const set_command_maker& maker, command nat) {
+  auto& wanted = nat.variable<who_options>();
+  auto who = maker.add(nat, "who", "Name the subscribers that had a public port or address",
+                       "  glocal nat who 198.51.100.0:30001 --at 2027-01-08T14:30:00Z\n"
+                       "  glocal nat who 198.51.100.0 --from '2027-01-08 14:00' --to '2027-01-08 15:00'\n"
+                       "  glocal nat who --file reports.csv --zone UTC --csv > answers.csv\n\n"
+                       "Where the history can't tell, it lists every candidate.",
+                       [&](const set_options& given) {
+                         if (wanted.outer.empty() && wanted.file.empty())
+                           throw_required("PUBLIC or --file");
+                         return nat_who(given, wanted);
+                       });
+  auto outer = who.add_option("PUBLIC", &wanted.outer, "a public address, with its port if that is known");
+  auto at = who.add_option("--at", &wanted.at, "by default now; local time unless it has a zone").option_text("TIME");
+  auto from = who.add_option("--from", &wanted.from, "all from this time on").option_text("TIME").excludes(at);
+  who.add_option("--to", &wanted.to, "up to this time; by default now").option_text("TIME").needs(from);
+  who.add_option("--file,-f", &wanted.file, "CSV with the columns address, port and time; - is standard input")
+      .option_text("FILE")
+      .excludes(outer)
+      .excludes(at)
+      .excludes(from);
+  who.add_option("--zone", &wanted.zone, "of times that name none: UTC, +01:00 or Europe/Berlin").option_text("ZONE");
+  add_format(who, maker.options().how.format);
+  who.add_flag("--csv", wanted.is_csv, "print CSV for a spreadsheet").excludes("--output");
 }
 
 void add_nat_commands(const set_command_maker& maker, command app) {
@@ -120,16 +150,7 @@ void add_nat_commands(const set_command_maker& maker, command app) {
   add_format(maker.add(nat, "ls", "List the pools, their instances, and subscribers near their limit",
                        "  glocal nat ls", nat_list),
              options.how.format);
-  auto& outer = app.variable<std::string>();
-  auto& time = app.variable<std::optional<std::string>>();
-  auto who =
-      maker.add(nat, "who", "Name the address and the subscriber that had a public port",
-                "  glocal nat who 198.51.100.0:30001\n  glocal nat who 198.51.100.0:30001 --at 2027-01-08T14:30:00Z\n\n"
-                "Where the history can't tell, it lists every candidate.",
-                [&](const set_options& given) { return nat_who(given, outer, time); });
-  who.add_option("ADDRESS:PORT", &outer, "a public address and port").required();
-  who.add_option("--at", &time, "by default now; local time unless it has a zone").option_text("TIME");
-  add_format(who, options.how.format);
+  add_who_command(maker, nat);
   maker
       .add(nat, "export", "Print each subscriber's address with its block of ports, as CSV",
            "  glocal nat export > blocks.csv", nat_export)
@@ -201,14 +222,16 @@ void add_set_commands(command app) {
                                     "  glocal subscriber show 10.1.0.7");
   subscriber.see("See [subscribers](subscribers.md#commands)");
   auto& time = app.variable<std::optional<std::string>>();
-  sub =
-      maker.add(subscriber, "show", "Show a subscriber's addresses, sets, plan, usage, port block, services and flows",
-                "  glocal subscriber show 10.1.0.7\n  glocal subscriber show alice\n"
-                "  glocal subscriber show 10.1.0.7 --at 2027-01-08T14:30:00Z",
-                [&](const set_options& given) {
-                  return time ? subscriber_history(given, wanted, *time) : subscriber_show(given, wanted);
-                });
-  sub.add_option("ADDRESS|LABEL", &wanted, "an address, a prefix or a label").required();
+  sub = maker.add(subscriber, "show",
+                  "Show what is wrong with a subscriber, and its record, addresses, sets, usage and flows",
+                  "  glocal subscriber show 10.1.0.7\n  glocal subscriber show alice\n"
+                  "  glocal subscriber show 198.51.100.0:30001\n"
+                  "  glocal subscriber show 10.1.0.7 --at 2027-01-08T14:30:00Z",
+                  [&](const set_options& given) {
+                    return time ? subscriber_history(given, wanted, *time) : subscriber_show(given, wanted);
+                  });
+  sub.add_option("ADDRESS|LABEL", &wanted, "an address, a prefix, a name, or a NAT's public address with a port")
+      .required();
   sub.add_option("--at", &time, "who held the address then, or what the label held; local time unless it has a zone")
       .option_text("TIME");
   add_format(sub, options.how.format);

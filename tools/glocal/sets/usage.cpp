@@ -4,7 +4,6 @@
 #include "tools/glocal/sets/set_commands.hpp"
 #include "tools/glocal/table.hpp"
 
-#include <cctype>
 #include <format>
 #include <iostream>
 #include <ranges>
@@ -24,19 +23,10 @@ std::string volume_text(std::uint64_t bytes) {
   return std::format("{:.1f} {}", value, units.at(unit));
 }
 
-/// A spreadsheet takes what begins with `=`, `+`, `-` or `@` for a formula, and `007` or `1-2` for a number or a date.
-std::string text_for_spreadsheet(const std::string& label) {
-  const auto first = static_cast<unsigned char>(label[0]);
-  std::string out = std::isalpha(first) != 0 || first > 0x7f ? "\"" : "\"'";
-  for (const char each : label)
-    out.append(each == '"' ? 2 : 1, each);
-  return out + '"';
-}
-
 void print_usage_csv(const std::vector<api::subscriber_volume>& rows) {
   std::cout << "subscriber,tenant,period,down_bytes,up_bytes\r\n";
   for (const auto& row : rows)
-    std::cout << std::format("{},{},{},{},{}\r\n", text_for_spreadsheet(row.label), cell_of(row.tenant), row.period,
+    std::cout << std::format("{},{},{},{},{}\r\n", spreadsheet_cell(row.label), cell_of(row.tenant), row.period,
                              row.down_bytes, row.up_bytes);
 }
 

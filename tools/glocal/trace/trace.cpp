@@ -4,6 +4,7 @@
 #include "node/config/config_report.hpp"
 #include "tools/glocal/answers.hpp"
 #include "tools/glocal/clusters.hpp"
+#include "tools/glocal/sets/set_commands.hpp"
 #include "tools/glocal/trace/foretell.hpp"
 #include "tools/glocal/trace/trace_text.hpp"
 #include "tools/glocal/trace/trace_view.hpp"
@@ -92,6 +93,28 @@ void ask_receivers_edge(const node::cluster_state& state, const std::string& pac
     steps.pop_back();
   for (auto& each : told)
     steps.emplace_back(std::move(each)).trace = forecast.trace;
+}
+
+/// Adds who sends the packet and who gets it, as the edges that meter them say. One that is no subscriber has no step.
+void name_subscribers(const node::cluster_state& state, const five_tuple& packet, std::vector<api::trace_step>& steps) {
+  if (steps.size() < 2)
+    return;
+  const auto tenant = steps.front().fields.contains("tenant") ? steps.front().fields["tenant"].text : "0";
+  for (const bool receives : {true, false}) {
+    const auto beside = receives ? steps.end() - 1 : steps.begin() + 1;
+    const auto edge = (receives ? steps.back() : steps.front()).node;
+    const auto query = "wanted=" + query_value(to_string(receives ? packet.destination : packet.source));
+    const auto answers = ask_nodes(state, {edge}, api::set_routes.metered, {query});
+    const auto& all = answers[0].body.subscribers;
+    const auto one = std::ranges::find(all, tenant, [](const auto& each) { return std::to_string(each.tenant); });
+    if (one == all.end())
+      continue;
+    api::trace_step step{.trace = beside->trace, .at_ns = beside->at_ns, .node = edge, .what = "subscriber"};
+    step.fields = {{"name", {fields::to_json(one->label)}}, {"receives", {fields::to_json(receives)}}};
+    if (one->plan)
+      step.fields["plan"] = {fields::to_json(plan_cell(one->plan))};
+    steps.insert(beside, std::move(step));
+  }
 }
 
 /// An edge whose attachment has the longest prefix of this address, or else a border; one that serves it, if any does.
@@ -457,6 +480,7 @@ std::optional<simulated_packet> foretell(const trace_options& options, const std
     return stop(no_match);
   }
   ask_receivers_edge(*found.state, body.packet, *steps);
+  name_subscribers(*found.state, packet->tuple, *steps);
   std::ranges::for_each(*steps, shorten_config);
   code = done;
   return simulated_packet{edge, body.packet, std::move(*steps)};

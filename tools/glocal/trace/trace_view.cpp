@@ -295,6 +295,9 @@ std::string step_words(const trace_step& step) {
     return "the receiver's service " + field_text(step, "service") +
            (is_true(step, "blocks") ? " blocks it" : " takes no connections from outside") +
            ", and no service lets this flow through";
+  if (what == "subscriber")
+    return (is_true(step, "receives") ? "to " : "from ") + field_text(step, "name") + ", " +
+           (field_text(step, "plan").empty() ? "without a plan" : "plan " + field_text(step, "plan"));
   if (what == "installed")
     return "exact-match entries, " + field_text(step, "entry");
   if (what == "packet_in")
