@@ -15,7 +15,7 @@ import select, time
 held = {}
 def udp(address, port):
     if (address, port) not in held:
-        held[address, port] = socket.socket(type=socket.SOCK_DGRAM)
+        held[address, port] = socket.socket(socket.AF_INET6 if ':' in address else socket.AF_INET, socket.SOCK_DGRAM)
         held[address, port].bind((address, port))
     return held[address, port]
 def hear(one, wait, text=None):
