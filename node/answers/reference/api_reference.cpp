@@ -84,8 +84,8 @@ std::string console_types() {
   return "// Generated from node/answers; do not edit. Renew it with: scripts/build release update_references\n" +
          typescript_of(types_of<cluster_picture, timeline_entry, found_flows, relayed_answer, shown_command,
                                 command_result, actor_list, cluster_actor_trace, instance_log, descriptor_history,
-                                shown_descriptor, nats_at_edge, nat_port_users, traced_packet, address_holder,
-                                found_member, metered_subscriber, subscriber_volume, subscriber_hour_list>());
+                                shown_descriptor, nats_at_edge, traced_packet, address_holder, found_member,
+                                metered_subscriber, subscriber_volume, subscriber_hour_list>());
 }
 
 } // namespace

@@ -24,6 +24,7 @@ def provider(module_lab):
     file = reference_file()
     file.add_store("store4", ["store"], control="10.255.0.24:7400")
     file["services"].append({"name": "forbidden", "priority": 900, "match": [{"destination": FORBIDDEN}], "action": "drop"})
+    file.section("subscribers").setdefault("sites", []).append("tower-3")
     module_lab.up(file)
     await_whole(module_lab)
     module_lab["upstream"].start_program("sites", *GOOD).expect("listening")
@@ -154,7 +155,7 @@ def test_a_node_that_runs_and_does_not_answer_is_unknown(lab):
 def test_the_help_desk_finds_a_subscriber_with_its_plan_flows_and_drops(lab, tab):
     with lab["subscriber"].start("ping", "-q", "-i", 0.2, GOOD.v4):
         assert not lab["subscriber"].succeeds("ping", "-c1", "-W1", FORBIDDEN)
-        for wanted in SUBSCRIBER.v4, "alice", "198.51.100.0:30001":
+        for wanted in SUBSCRIBER.v4, "ALICE", "198.51.100.0:30001":
             tab.open("/help")
             tab.type(".toolbar input", wanted + "\n")
             tab.see("[aria-label=Subscriber]", "alice")
@@ -172,6 +173,29 @@ def test_the_help_desk_finds_a_subscriber_with_its_plan_flows_and_drops(lab, tab
         tab.see(".note", "No flow matches")
     tab.open("/help?q=nobody")
     tab.see(".problem", "'nobody' is no address")
+
+
+def test_the_help_desk_shows_a_record_what_is_wrong_and_the_last_hours(lab, tab):
+    fixed = "2001:db8:1:4200::/56"
+    lab.glocal("subscriber", "set", "Robin", "--down", "50M", "--up", "10M", "--add-set", "suspended", "--site", "tower-3",
+               "--add-address", fixed)
+    tab.open("/help?q=rOBIN")
+    tab.see("[aria-label=Record]", f"Plan50 Mbit/s down, 10 Mbit/s upSetssuspendedSitetower-3Fixed addresses{fixed}")
+    tab.see("main > .card", "It is blocked: service suspension")
+    assert tab.texts("main > .card h2")[0] == "What is wrong"
+    tab.see("[aria-label='Last 48 hours']", "No edge has counted a byte")
+    tab.shoot("help-desk-record")
+    lab.glocal("subscriber", "rm", "Robin")
+
+    lab["subscriber"].run("ping", "-c1", "-W3", GOOD.v4)
+    eventually(lambda: lab.glocal("subscriber", "usage", "alice", "--hours", check=False).returncode == 0, "it is counted")
+    tab.resize(360, 1400)
+    tab.open("/help?q=alice")
+    for way in "down", "up":
+        tab.see(f".hourly.{way} li:nth-last-child(-n + 2) span")
+        assert len(tab.texts(f".hourly.{way} li")) == 48
+    assert tab.driver.execute_script("return document.documentElement.scrollWidth") <= 360
+    tab.shoot("help-desk-narrow")
 
 
 @pytest.mark.parametrize("source", SUBSCRIBER)

@@ -305,7 +305,7 @@ def ask_the_nodes(ask):
     for target in ("catalogue", "catalogue/show?kind=service&name=internet", "catalogue/history?kind=service&name=extra", "instances",
                    "edges", "secret", "sets", "sets/members?name=kids", "sets/find?label=bob", "subscribers/usage",
                    "subscribers/holders?label=carol", "nat", "nat/who?public=198.51.100.0:30001", "nat/forwards", "lisp/registrations",
-                   "lisp/subscribers", "lisp/requesters"):
+                   "subscribers/hours?label=alice", "lisp/subscribers", "lisp/requesters"):
         ask.get(STORE, target)
     for target in "health", "vnf/logs?instance=fw-1":
         ask.get(DATA_CENTRE, target)
@@ -335,7 +335,7 @@ def ask_the_commands(ask):
                  "service history extra", "service top --sample 0.3", "vnf ls", "vnf show cgnat", "vnf history spare", "vnf instances",
                  "vnf logs fw-1", "edge ls", "secret status", "bgp status", "vrrp status", "route ls", "set ls", "set show kids",
                  "set find bob", "subscriber show alice", "subscriber show bob", "subscriber show carol",
-                 "subscriber usage", "nat ls", "nat forward ls",
+                 "subscriber usage", "subscriber usage alice --hours", "nat ls", "nat forward ls",
                  "nat who 198.51.100.0:30001", "lisp registrations", "lisp subscribers", "lisp cache", "fault ls", "fault history",
                  f"actors ls --node {STORE}", f"actors tree --node {STORE}", f"actors show {SERVICE_ACTOR}", "actors deadletters"):
         ask.command(line)

@@ -19,7 +19,6 @@ const std::vector<offered_command> offered_commands{
     {"chain explain", false, {}, {}, {"--output=json"}},
     {"subscriber show", false, {}, {}, {"--output=json"}},
     {"subscriber usage", false, {}, {"hours"}, {"--output=json"}},
-    {"nat who", false, {"at"}, {}, {"--output=json"}},
     {"trace", false, {"live", "simulate", "count", "for"}, {}, {"--output=json"}},
     {"actors trace", false, {"node"}, {}, {"--count=50", "--for=2s", "--output=json"}},
     {"vnf drain", true, {"timeout"}, {"undo"}},

@@ -1,29 +1,36 @@
-// One subscriber, found by an address, a name, or a public address and port: what it has, sends and loses.
+// One subscriber, found by an address, a name, or a public address and port: what is wrong, and what it has, sends and loses.
 
 import { useState } from "preact/hooks";
 import { get, outputOf, useLoaded } from "../api";
-import { bitRate, count, counted, duration, size } from "../format";
+import { bitRate, count, counted, duration, volume } from "../format";
 import type {
   AddressHolder,
   FoundMember,
   ListedPath,
   MeteredSubscriber,
-  NatPortUsers,
+  RatePlan,
   ShownFlow,
   SubscriberVolume,
 } from "../model";
 import { Link, withQuery } from "../route";
-import { Await, Card, Facts, Note, Search, Table, Toolbar, type ViewProps } from "../widgets";
+import { Await, Card, Facts, Note, Problem, Search, Table, Toolbar, type ViewProps } from "../widgets";
 import { FlowTable } from "./flows";
+import { HourlyUsage } from "./hourly_usage";
 import { Probe } from "./probe";
 
 /** Of `glocal subscriber show`. */
 interface Subscriber {
+  name: string;
+  problems: string[];
+  record?: { plan?: RatePlan; sets: string[]; site: string; addresses: string[] };
+  /** Who else may have the public port that was asked for. */
+  other_candidates: string[];
   addresses: string[];
   holders: AddressHolder[];
   subscribers: MeteredSubscriber[];
   usage: SubscriberVolume[];
   port_blocks: { public_address: string; first_port: number; last_port: number; instance: string }[];
+  forwards: { protocol: string; public: string; to: string; in_force: boolean }[];
   sets: FoundMember[];
   services: { name: string }[];
   flows: ShownFlow[];
@@ -31,79 +38,107 @@ interface Subscriber {
 }
 
 interface Answer {
-  /** Who may have that public port, where the history names several. */
-  others: string[];
   subscriber: Subscriber;
   paths: ListedPath[];
 }
 
-const isPublicPort = (text: string) => /^[\d.]+:\d+$/.test(text);
 const distinct = (texts: (string | undefined)[]) => [...new Set(texts)].filter(Boolean).join(", ");
 
-async function ask(wanted: string): Promise<Answer> {
-  const who = isPublicPort(wanted) && (await outputOf<NatPortUsers>({ command: "nat who", target: wanted }));
-  const [target, ...others] = who ? new Set(who.candidates.map((each) => each.address)) : [wanted];
-  if (!target) throw new Error(`${wanted} is in no subscriber's block of ports. Check the address and the port.`);
+async function ask(target: string): Promise<Answer> {
   const subscriber = await outputOf<Subscriber>({ command: "subscriber show", target });
   const services = [...new Set(subscriber.flows.map((flow) => flow.service))];
   const paths = await Promise.all(services.map((service) => get<ListedPath[]>(withQuery("paths", { service }))));
-  return { others, subscriber, paths: paths.flat() };
+  return { subscriber, paths: paths.flat() };
 }
 
-function planOf({ subscribers }: Subscriber): string {
+function planText(plan: RatePlan | null | undefined): string | undefined {
   const rate = (kbps: number) => (kbps > 0 ? bitRate(kbps * 125) : "unlimited");
+  return plan ? `${rate(plan.down_kbps)} down, ${rate(plan.up_kbps)} up` : undefined;
+}
+
+/** What holds for it now. */
+function Present({ its }: { its: Subscriber }) {
+  const used = its.usage.map((each) => [
+    `Used in ${each.period}`,
+    `${volume(each.down_bytes)} down, ${volume(each.up_bytes)} up`,
+  ]);
+  const others = its.other_candidates.map((q) => <Link key={q} to={withQuery("/help", { q })}>{`${q} `}</Link>);
   return (
-    distinct(
-      subscribers.map(({ plan }) => (plan ? `${rate(plan.down_kbps)} down, ${rate(plan.up_kbps)} up` : undefined)),
-    ) || "none"
+    <Card title="Subscriber">
+      <Facts
+        of={{
+          Name: its.name,
+          Addresses: distinct(its.addresses) || "none",
+          "Plan in force": distinct(its.subscribers.map(({ plan }) => planText(plan))) || "none",
+          ...Object.fromEntries(used),
+          Sets: distinct(its.sets.map((each) => each.set)) || "none",
+          Services: distinct(its.services.map((each) => each.name)) || "none",
+          "Public ports": distinct(
+            its.port_blocks.map(
+              (each) => `${each.public_address}:${each.first_port}-${each.last_port} at ${each.instance}`,
+            ),
+          ),
+          Forwards: distinct(
+            its.forwards.map(
+              (each) => `${each.protocol} ${each.public} to ${each.to}${each.in_force ? "" : " (not in force)"}`,
+            ),
+          ),
+          "That port may also be of": others.length > 0 ? others : undefined,
+        }}
+      />
+    </Card>
   );
 }
 
-function Found({ others, subscriber: its, paths }: Answer) {
-  const used = its.usage.map((each) => [
-    `Used in ${each.period}`,
-    `${size(each.down_bytes)} down, ${size(each.up_bytes)} up`,
-  ]);
+function RecordCard({ plan, sets, site, addresses }: NonNullable<Subscriber["record"]>) {
+  return (
+    <Card title="Record">
+      <Facts
+        of={{
+          Plan: planText(plan) ?? "none",
+          Sets: distinct(sets) || "none",
+          Site: site || "none",
+          "Fixed addresses": distinct(addresses) || "none",
+        }}
+      />
+    </Card>
+  );
+}
+
+function Found({ subscriber: its, paths }: Answer) {
+  // An address that has only a plan is counted under itself.
+  const countedAs = its.name || its.subscribers[0]?.label;
   return (
     <>
+      {its.problems.length > 0 && (
+        <Card title="What is wrong">
+          {its.problems.map((each) => (
+            <Problem key={each}>{each}</Problem>
+          ))}
+        </Card>
+      )}
       <div class="split even">
-        <Card title="Subscriber">
-          <Facts
-            of={{
-              Name: distinct([...its.subscribers, ...its.holders, ...its.sets].map((each) => each.label)),
-              Addresses: distinct(its.addresses),
-              Plan: planOf(its),
-              ...Object.fromEntries(used),
-              Sets: distinct(its.sets.map((each) => each.set)) || "none",
-              Services: distinct(its.services.map((each) => each.name)) || "none",
-              "Public ports": distinct(
-                its.port_blocks.map(
-                  (each) => `${each.public_address}:${each.first_port}-${each.last_port} at ${each.instance}`,
-                ),
-              ),
-              "That port may also be of":
-                others.length > 0
-                  ? others.map((q) => <Link key={q} to={withQuery("/help", { q })}>{`${q} `}</Link>)
-                  : undefined,
-            }}
-          />
-        </Card>
-        <Card title="Dropped lately">
-          <Table
-            rows={its.drops}
-            keyOf={(row) => `${row.node} ${row.reason} ${row.packet}`}
-            empty="No edge has dropped a packet of it."
-            columns={[
-              { title: "Packet", cell: (row) => <span class="mono">{row.packet}</span> },
-              { title: "At", cell: (row) => row.node },
-              { title: "Reason", cell: (row) => row.reason },
-              { title: "Packets", isNumber: true, cell: (row) => count(row.packets) },
-              { title: "Last", isNumber: true, cell: (row) => `${duration(row.age_s)} ago` },
-            ]}
-          />
-          <Note>What a function drops is a flow without replies. Trace it to see which one.</Note>
-        </Card>
+        <Present its={its} />
+        <div class="stack">
+          {its.record && <RecordCard {...its.record} />}
+          <Card title="Dropped lately">
+            <Table
+              rows={its.drops}
+              keyOf={(row) => `${row.node} ${row.reason} ${row.packet}`}
+              empty="No edge has dropped a packet of it."
+              columns={[
+                { title: "Packet", cell: (row) => <span class="mono">{row.packet}</span> },
+                { title: "At", cell: (row) => row.node },
+                { title: "Reason", cell: (row) => row.reason },
+                { title: "Packets", isNumber: true, cell: (row) => count(row.packets) },
+                { title: "Last", isNumber: true, cell: (row) => `${duration(row.age_s)} ago` },
+              ]}
+            />
+            <Note>What a function drops is a flow without replies. Trace it to see which one.</Note>
+          </Card>
+        </div>
       </div>
+      {countedAs && <HourlyUsage name={countedAs} />}
       <Card title={counted(its.flows.length, "flow")}>
         <FlowTable found={{ flows: its.flows, paths, whole: true }} />
       </Card>
