@@ -5,7 +5,8 @@ import { grouped, sum, volume } from "../format";
 import type { SubscriberHour, SubscriberHourList } from "../model";
 import { Await, Card, Note } from "../widgets";
 
-const dateOf = (hour: SubscriberHour) => hour.period.slice(5, 10);
+const dayAndMonth = new Intl.DateTimeFormat("en-GB", { day: "numeric", month: "short", timeZone: "UTC" });
+const dateOf = (hour: SubscriberHour) => dayAndMonth.format(new Date(hour.period.slice(0, 10)));
 const timeOf = (hour: SubscriberHour) => hour.period.slice(11, 16);
 
 /** Each direction has its own scale, as a line sends far less than it gets. */
