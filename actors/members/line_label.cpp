@@ -113,4 +113,33 @@ expected<std::string_view, std::string> label_after(std::string_view member, std
   return label;
 }
 
+std::size_t closing_quote_in(std::string_view text, std::size_t opening) noexcept {
+  auto at = text.find('"', opening + 1);
+  while (at != std::string_view::npos && text.substr(at).starts_with("\"\""))
+    at = text.find('"', at + 2);
+  return at;
+}
+
+expected<std::string, std::string> name_after_prefix(std::string_view rest) {
+  rest = trimmed(rest);
+  if (!rest.starts_with('"'))
+    return std::string{rest.substr(0, comment_in(rest, false))};
+  const auto closing = closing_quote_in(rest, 0);
+  if (closing == std::string_view::npos || comment_in(trimmed(rest.substr(closing + 1)), false) != 0)
+    return unexpected{in_quotes(rest) + " is no name in double quotes; write a quote within them twice"};
+  std::string out;
+  for (std::size_t at = 1; at < closing; at += rest[at] == '"' ? 2 : 1)
+    out += rest[at];
+  return out;
+}
+
+void append_name(std::string& to, std::string_view name) {
+  if (!name.starts_with('"') && comment_in(name, false) == name.size())
+    return void(to += name);
+  to += '"';
+  for (const char each : name)
+    to.append(each == '"' ? 2 : 1, each);
+  to += '"';
+}
+
 } // namespace glocal::members

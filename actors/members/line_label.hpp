@@ -18,4 +18,11 @@ namespace glocal::members {
 
 [[nodiscard]] bool needs_quotes(std::string_view member, std::string_view label);
 
+/// The name in all of a line after `name=`. It ends at a comment, or stands in double quotes, in which a quote is
+/// doubled. The caller checks it as it does a label. @error for the user.
+[[nodiscard]] expected<std::string, std::string> name_after_prefix(std::string_view rest);
+void append_name(std::string& to, std::string_view name);
+/// The place of the quote that closes the one at `opening`; npos if none does.
+[[nodiscard]] std::size_t closing_quote_in(std::string_view text, std::size_t opening) noexcept;
+
 } // namespace glocal::members

@@ -9,8 +9,10 @@ bool line_reader::next(std::string& line) {
   line.clear();
   ++number_;
   for (bool has_begun = false;; has_begun = true) {
-    if (rest_.empty() && !refill())
+    if (rest_.empty() && !refill()) {
+      lacks_last_end_ |= has_begun && !line.empty();
       return has_begun && !line.empty();
+    }
     if (std::exchange(follows_return_, false) && rest_.starts_with('\n'))
       rest_.remove_prefix(1);
     const auto end = static_cast<std::size_t>(

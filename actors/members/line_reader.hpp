@@ -26,6 +26,8 @@ public:
   bool next(std::string& line);
   /// Of the last line, from 1.
   [[nodiscard]] std::size_t number() const noexcept { return number_; }
+  /// Whether the file has ended within a line.
+  [[nodiscard]] bool lacks_last_end() const noexcept { return lacks_last_end_; }
 
 private:
   bool refill();
@@ -35,7 +37,7 @@ private:
   std::string block_;
   std::string_view rest_;
   std::size_t number_ = 0;
-  bool follows_return_ = false;
+  bool follows_return_ = false, lacks_last_end_ = false;
 };
 
 } // namespace glocal::members

@@ -23,10 +23,6 @@ std::size_t byte_at(std::string_view bytes, std::size_t at) noexcept {
   return static_cast<unsigned char>(bytes[at]);
 }
 
-bool is_comment(std::string_view text) noexcept {
-  return text == "#" || text.starts_with("# ");
-}
-
 } // namespace
 
 std::string_view trimmed(std::string_view text) noexcept {
@@ -124,7 +120,7 @@ record_terms record_terms::of(std::string_view text) {
 std::string text_of(std::string_view key) {
   const auto address = address_of(key);
   if (!address)
-    return std::string{key.substr(2)};
+    return std::string{name_in(key) ? name_prefix : ""}.append(key.substr(2));
   return address->length == address->address.bits() ? to_string(address->address) : to_string(*address);
 }
 
@@ -161,9 +157,23 @@ std::optional<record> take_record(std::string_view& from) noexcept {
   return out;
 }
 
+expected<member, std::string> parse_name(std::string_view name) {
+  name = trimmed(name);
+  if (name.empty())
+    return unexpected{std::string{"the subscriber's name is missing"}};
+  if (auto problem = problem_of_label(name, "name"))
+    return unexpected{std::move(*problem)};
+  return member{name_key(name), {}};
+}
+
 expected<member, std::string> parse_member(std::string_view text, std::string_view label) {
   text = trimmed(text);
   label = trimmed(label);
+  if (text.starts_with(name_prefix)) {
+    if (!label.empty())
+      return unexpected{in_quotes(text) + " is a name, which has no label"};
+    return parse_name(text.substr(name_prefix.size()));
+  }
   member out{{}, std::string{label}};
   if (text == "any" || text.find('=') != std::string_view::npos) {
     const auto match = dataplane::parse_rule_match(text);
@@ -180,15 +190,8 @@ expected<member, std::string> parse_member(std::string_view text, std::string_vi
     out.key = key_of(*address);
   else
     return unexpected{problem_of_address(text, address ? address_error::malformed : address.error())};
-  if (label.size() > max_label_bytes)
-    return unexpected{"the label " + in_quotes(label) + " is longer than " + std::to_string(max_label_bytes) +
-                      " bytes"};
-  if (!is_utf8(label))
-    return unexpected{"the label " + in_quotes(label) + " is not UTF-8; save the file in that encoding"};
-  if (std::ranges::any_of(label, [](unsigned char each) { return each < ' ' || each == 0x7f; }))
-    return unexpected{"the label " + in_quotes(label) + " has a tab, a line break or another control character"};
-  if (is_comment(label))
-    return unexpected{"the label " + in_quotes(label) + " would be a comment in a list"};
+  if (auto problem = problem_of_label(label, "label"))
+    return unexpected{std::move(*problem)};
   return out;
 }
 
@@ -202,6 +205,10 @@ expected<std::optional<member>, std::string> parse_line(std::string_view line) {
       return unexpected{in_quotes(line) + " is not a rule in the format of ClassBench"};
     return std::optional{member{key_of(*match), {}}};
   }
+  if (line.starts_with(name_prefix))
+    return name_after_prefix(line.substr(name_prefix.size())).and_then(parse_name).transform([](member one) {
+      return std::optional{std::move(one)};
+    });
   const auto gap = static_cast<std::size_t>(
       std::ranges::find_if(line, [](char each) { return each == ' ' || each == '\t'; }) - line.begin());
   const auto text = line.substr(0, gap);
@@ -213,14 +220,14 @@ expected<std::optional<member>, std::string> parse_line(std::string_view line) {
 }
 
 void append_line(std::string& to, record one) {
-  const auto text = text_of(one.key);
-  to += text;
-  if (!one.label.empty()) {
-    to += '\t';
-    if (needs_quotes(text, one.label))
-      to.append(1, '"').append(one.label).append(1, '"');
-    else
-      to += one.label;
+  if (name_in(one.key)) {
+    one.label = spelling_of(one);
+    append_name(to.append(name_prefix), one.label);
+  } else if (const auto text = text_of(one.key); one.label.empty()) {
+    to += text;
+  } else {
+    const std::string_view quote = needs_quotes(text, one.label) ? "\"" : "";
+    to.append(text).append(1, '\t').append(quote).append(one.label).append(quote);
   }
   if (one.plan.has_limit() || is_like_plan(one.label))
     to.append(1, '\t').append(plan_text(one.plan));

@@ -28,6 +28,8 @@ namespace glocal::members {
 inline constexpr std::size_t max_label_bytes = 128;
 inline constexpr std::size_t plan_bytes = 9;
 inline constexpr char addition = '+', removal = '-';
+/// In a text, before a subscriber's name that is a member.
+inline constexpr std::string_view name_prefix = "name=";
 
 /// A view of bytes that are elsewhere.
 struct record {
@@ -86,7 +88,7 @@ struct record_terms {
   bool operator==(const record_terms&) const = default;
 };
 
-/// `10.1.0.7`, `10.2.0.0/24` or `src=10.1.0.7/32,proto=tcp`. REQUIRES: it is a key.
+/// `10.1.0.7`, `10.2.0.0/24`, `name=dave` or `src=10.1.0.7/32,proto=tcp`. REQUIRES: it is a key.
 [[nodiscard]] std::string text_of(std::string_view key);
 
 void append(std::string& to, record one);
@@ -94,7 +96,9 @@ void append_change(std::string& to, char operation, record one);
 /// Takes one record off the front. Nothing, and `from` stays, when it does not begin with a whole one.
 [[nodiscard]] std::optional<record> take_record(std::string_view& from) noexcept;
 
-/// An address, a prefix or a match, and its label. @error what is wrong, for the user.
+/// The member of a name as it is spelt; name_member() folds it. @error what is wrong, for the user.
+[[nodiscard]] expected<member, std::string> parse_name(std::string_view name);
+/// An address, a prefix or a match, and its label; or `name=NAME`. @error as above.
 [[nodiscard]] expected<member, std::string> parse_member(std::string_view text, std::string_view label);
 /// `MEMBER [LABEL]`, or a line of ClassBench. Nothing for a blank line or a comment. @error as above.
 [[nodiscard]] expected<std::optional<member>, std::string> parse_line(std::string_view line);

@@ -1,5 +1,6 @@
 #include "actors/members/member_errors.hpp"
 
+#include "actors/members/member.hpp"
 #include "base/escape.hpp"
 
 #include <algorithm>
@@ -31,6 +32,21 @@ std::string problem_of_address(std::string_view text, address_error why) {
     return in_quotes(text) + " has a prefix length beyond that of its address";
   return in_quotes(text) + " is not an address or a prefix" +
          (has_padded_octet(text) ? ": a leading zero may mean octal, so leave it out" : "");
+}
+
+std::optional<std::string> problem_of_label(std::string_view text, std::string_view noun) {
+  const auto it = [&](const std::string& what) { return "the " + std::string{noun} + ' ' + in_quotes(text) + what; };
+  if (text.size() > max_label_bytes)
+    return it(" is longer than " + std::to_string(max_label_bytes) + " bytes");
+  if (std::ranges::any_of(text, [](unsigned char each) { return each < ' ' || each >= 0x7f; })) {
+    if (!is_utf8(text))
+      return it(" is not UTF-8; save the file in that encoding");
+    if (std::ranges::any_of(text, [](unsigned char each) { return each < ' ' || each == 0x7f; }))
+      return it(" has a tab, a line break or another control character");
+  }
+  if (text == "#" || text.starts_with("# "))
+    return it(" would be a comment in a list");
+  return {};
 }
 
 } // namespace glocal::members

@@ -42,6 +42,13 @@ unexpected<std::string> runs_on(std::string_view text, std::size_t taken) {
   return unexpected{problem_of_address(text.substr(0, text.find_first_of(" \t\n", taken)), address_error::malformed)};
 }
 
+/// @param text is no member, and does not begin with an address.
+unexpected<std::string> with_hint_at_names(std::string_view text, const std::string& problem) {
+  const auto word = text.substr(0, text.find_first_of(" \t"));
+  const bool may_be_name = !word.empty() && word != "any" && !word.starts_with('@') && !word.contains('=');
+  return unexpected{may_be_name ? problem + "; for a subscriber's name, write name=NAME" : problem};
+}
+
 } // namespace
 
 member_sink with_plan(rate_plan plan, const member_sink& take) {
@@ -65,7 +72,7 @@ expected<void, std::string> each_member_of_line(std::string_view line, const mem
   }
   line = trimmed(line);
   if (!begins_with_address(line))
-    return unexpected{std::move(plain.error())};
+    return with_hint_at_names(line, plain.error());
   auto rest = line;
   const auto prefixes = take_addresses(rest);
   if (!prefixes)
@@ -83,6 +90,17 @@ expected<void, std::string> each_member_of_line(std::string_view line, const mem
   return labelled(*label).transform([&](member one) { take_all(*prefixes, one, take); });
 }
 
+expected<void, std::string> each_name_of_line(std::string_view line, const member_sink& take) {
+  line = trimmed(line);
+  if (line.empty() || line.starts_with('#') || line.starts_with(';') || line.starts_with(name_prefix))
+    return each_member_of_line(line, take);
+  // A row of CSV would be one long name, which no subscriber has.
+  if (const auto name = line.substr(0, std::min(comment_after_blank(line), line.find("down=")));
+      !line.starts_with('"') && trimmed(name).find_first_of(",;\t") != std::string_view::npos)
+    return unexpected{in_quotes(name) + " may be one name or several cells; put such a name in double quotes"};
+  return each_member_of_line(std::string{name_prefix}.append(line), take);
+}
+
 expected<void, std::string> each_member_of_cell(std::string_view cell, std::string_view label,
                                                 const member_sink& take) {
   auto plain = parse_member(cell, label);
@@ -92,7 +110,7 @@ expected<void, std::string> each_member_of_cell(std::string_view cell, std::stri
   }
   auto rest = after_separators(cell);
   if (!begins_with_address(rest))
-    return unexpected{std::move(plain.error())};
+    return with_hint_at_names(rest, plain.error());
   auto one = labelled(label);
   if (!one)
     return unexpected{std::move(one.error())};

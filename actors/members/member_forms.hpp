@@ -19,6 +19,9 @@ using member_sink = std::function<void(const member&)>;
 /// what is wrong or ambiguous, for the user.
 [[nodiscard]] expected<void, std::string> each_member_of_line(std::string_view line, const member_sink& take);
 
+/// A line of a list of plain names. @error as above.
+[[nodiscard]] expected<void, std::string> each_name_of_line(std::string_view line, const member_sink& take);
+
 /// A cell of CSV or a command's argument: a match, or forms of addresses with commas, semicolons, bars, blanks or line
 /// breaks between them. Each gets `label`. @error as above, also if there is no member.
 [[nodiscard]] expected<void, std::string> each_member_of_cell(std::string_view cell, std::string_view label,

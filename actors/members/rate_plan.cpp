@@ -55,12 +55,11 @@ bool names_a_rate(std::string_view text) {
   return false;
 }
 
-/// Where a comment begins that follows a blank; else the size.
+} // namespace
+
 std::size_t comment_after_blank(std::string_view text) noexcept {
   return std::min({text.find(" # "), text.find("\t# "), text.find(" ;"), text.find("\t;"), text.size()});
 }
-
-} // namespace
 
 rate_plan lower_of(rate_plan one, rate_plan other) noexcept {
   const auto lower = [](std::uint32_t a, std::uint32_t b) { return a == 0 || b == 0 ? a + b : std::min(a, b); };

@@ -38,6 +38,8 @@ struct rate_plan {
 /// `50M`, as parse_rate() reads it.
 [[nodiscard]] std::string rate_text(std::uint32_t kbps);
 
+/// Where a comment begins that follows a blank; else the size.
+[[nodiscard]] std::size_t comment_after_blank(std::string_view text) noexcept;
 /// `down=50M up=10M`
 [[nodiscard]] std::string plan_text(rate_plan plan);
 /// Takes that off the end of a line of a list, if it is there. @error as of parse_rate().

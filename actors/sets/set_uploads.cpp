@@ -4,21 +4,28 @@
 
 namespace glocal::actors {
 
-std::optional<members::bad_line> add_lines(members::member_list& to, std::string_view text) {
+std::optional<members::bad_line> add_lines(members::member_list& to, std::string_view text, members::name_rule names) {
   std::string conflict;
-  const members::member_sink add = [&](const members::member& one) {
+  const auto merge = [&](const members::member& one) {
     const auto known = to.find(one.key);
     if (!known)
       return void(to.put(one.view()));
-    const members::member both{one.key, known->label.empty() ? one.label : std::string{known->label},
+    const bool is_name = members::name_in(one.key).has_value();
+    const members::member both{one.key, known->label.empty() && !is_name ? one.label : std::string{known->label},
                                known->plan.has_limit() ? known->plan : one.plan};
-    if (!one.label.empty() && one.label != both.label && conflict.empty())
+    if (!is_name && !one.label.empty() && !names.same(one.label, both.label) && conflict.empty())
       conflict =
           members::text_of(one.key) + " has the label '" + one.label + "' here, and '" + both.label + "' earlier";
     if (one.plan.has_limit() && one.plan != both.plan && conflict.empty())
       conflict =
           members::text_of(one.key) + " has " + plan_text(one.plan) + " here, and " + plan_text(both.plan) + " earlier";
     to.put(both.view());
+  };
+  const members::member_sink add = [&](const members::member& one) {
+    if (const auto name = members::name_in(one.key))
+      merge(members::name_member(*name, names, one.plan));
+    else
+      merge(one);
   };
   for (std::size_t number = 1; !text.empty(); ++number) {
     const auto end = std::min(text.find('\n'), text.size());
@@ -29,15 +36,15 @@ std::optional<members::bad_line> add_lines(members::member_list& to, std::string
   return {};
 }
 
-std::optional<members::member_list> set_uploads::take(const std::string& id) {
+std::optional<set_uploads::content> set_uploads::take(const std::string& id) {
   const std::lock_guard lock{mutex_};
   auto found = all_.extract(id);
-  return found ? std::optional{std::move(found.mapped().members)} : std::nullopt;
+  return found ? std::optional{std::move(found.mapped().sent)} : std::nullopt;
 }
 
-bool set_uploads::keep(const std::string& id, members::member_list members) {
+bool set_uploads::keep(const std::string& id, content sent) {
   const std::lock_guard lock{mutex_};
-  return all_.size() < most && all_.emplace(id, upload{std::move(members), std::chrono::steady_clock::now()}).second;
+  return all_.size() < most && all_.emplace(id, upload{std::move(sent), std::chrono::steady_clock::now()}).second;
 }
 
 void set_uploads::expire() {

@@ -21,10 +21,13 @@ struct listed_set {
   std::string name;
   /// False for one that has only a plan, or is only named by a service.
   bool exists = false;
-  std::uint64_t members = 0;
+  /// Besides its members, so many subscribers' records name it.
+  std::uint64_t members = 0, records = 0;
   std::vector<std::string> services{};
   std::optional<members::rate_plan> plan{};
   std::optional<set_log_position> position{};
+
+  static constexpr fields::key json_keys[] = {{"records", fields::shown::if_set}};
 };
 struct set_list {
   std::vector<listed_set> sets;
@@ -33,6 +36,10 @@ struct set_list {
 struct found_member {
   std::string set, member, label;
   std::optional<members::rate_plan> plan{};
+  /// The member is a name whose record names the set.
+  bool by_record = false;
+
+  static constexpr fields::key json_keys[] = {{"by_record", fields::shown::if_set}};
 };
 struct found_member_list {
   std::vector<found_member> members;
@@ -59,11 +66,27 @@ struct set_upload {
   /// Of all its pieces so far.
   std::uint64_t members = 0;
 };
-/// A load has `members`, and any other change `added` and `removed`.
+/// The lines of a load that are left out, because a session of another name has or had their address.
+struct void_line_list {
+  std::uint64_t void_lines = 0;
+  /// At most ten.
+  std::vector<std::string> first_void_lines{};
+
+  static constexpr fields::key json_keys[] = {{"first_void_lines", fields::shown::if_set}};
+};
+/// A load has all counts, of the members that differ. Any other change has `added` and `removed`, of its request.
 struct set_change {
   std::string name;
-  std::optional<std::uint64_t> members{}, added{}, removed{};
+  std::optional<std::uint64_t> members{}, added{}, changed{}, removed{};
+  std::optional<void_line_list> left_out{};
+  /// Of the names that are removed, those whose records still name the set.
+  std::vector<std::string> kept_by_records{};
+  bool dry_run = false;
   set_log_position position{};
+
+  static constexpr fields::key json_keys[] = {{"left_out", fields::shown::inlined},
+                                              {"kept_by_records", fields::shown::if_set},
+                                              {"dry_run", fields::shown::if_set}};
 };
 struct changed_set_plan {
   std::string name;
@@ -146,13 +169,15 @@ inline constexpr struct {
   route<std::string> members{{method::get, "sets/members", "`name`, optional `limit`",
                               "The [list](subscribers.md#files), streamed as plain text and not as JSON.",
                               readers_get::what_handler_shows}};
-  route<found_member_list> find{{method::get, "sets/find", "`address` or `label`",
-                                 "The members of all sets around that address, or with that label; at most 10,000."}};
+  route<found_member_list> find{
+      {method::get, "sets/find", "`address` or `label`",
+       "The members of all sets around that address, or with that label; at most 10,000. First come the "
+       "sets that the subscriber is in by its name or its record."}};
   route<sets_at_edge> at_edge{
       {method::get, "sets/edge", "", "At an edge: what it has of each set, and whether the store has `lost` the set."}};
   route<set_change> change{{method::post, "sets/change", "`name`, `add`, `remove`",
                             "Removes and adds as one step, and gives the new `position`."}};
-  route<set_change> load{{method::post, "sets/load", "`name`, `members`, `upload`, `allow_empty`",
+  route<set_change> load{{method::post, "sets/load", "`name`, `members`, `upload`, `allow_empty`, `dry_run`",
                           "Replaces the set's members with those of the body and of an upload."}};
   route<set_change> add{
       {method::post, "sets/add", "`name`, `members`, `upload`", "Adds the members of the body and of an upload."}};

@@ -4,6 +4,7 @@
 #include "actors/model/catalogue_keys.hpp"
 #include "actors/model/subscriber_keys.hpp"
 #include "actors/sets/set_plans.hpp"
+#include "actors/subscribers/record_reading.hpp"
 #include "node/api/set_api.hpp"
 #include "node/http/http_api.hpp"
 
@@ -65,6 +66,7 @@ actors::stored_catalogue read_headless(const store_caller& store, actors::catalo
   return table.head ? read_named_by(store, *table.head, extent) : actors::stored_catalogue{};
 }
 
+/// Those that were loaded, have a plan, or that records name.
 set_names read_set_names(const store_caller& store) try {
   const auto rows = set_rows_of(store);
   auto out = actors::read_plans(rows) | std::views::keys | std::ranges::to<set_names>();
@@ -72,6 +74,8 @@ set_names read_set_names(const store_caller& store) try {
     for (const auto& row : page)
       out.insert(row.key.substr(actors::set_keys::all_heads.size()));
   });
+  if (std::ranges::any_of(out, [](const auto& name) { return name.starts_with(model::own_sets::records); }))
+    out.insert_range(actors::sets_of_records(rows, rows.heads()) | std::views::keys);
   std::erase_if(out, model::own_sets::is_one);
   return out;
 } catch (const actors::set_error& failure) {

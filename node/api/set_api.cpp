@@ -3,19 +3,22 @@
 #include "actors/edge/shared/set_rules.hpp"
 #include "actors/model/subscriber_keys.hpp"
 #include "actors/sets/set_plans.hpp"
-#include "base/memory.hpp"
+#include "actors/subscribers/holder_history.hpp"
+#include "actors/subscribers/record_reading.hpp"
 #include "base/os/thread_watch.hpp"
-#include "base/random.hpp"
 #include "node/answers/flows.hpp"
 #include "node/api/catalogue_store.hpp"
 #include "node/api/nat_api.hpp"
+#include "node/api/record_api.hpp"
+#include "node/api/set_handlers.hpp"
 #include "node/api/subscriber_api.hpp"
 #include "node/api/usage_api.hpp"
+#include "node/api/version_check.hpp"
 #include "node/config/config_names.hpp"
 #include "node/http/request_body.hpp"
 #include "node/sets/set_bounds.hpp"
 
-#include <charconv>
+#include <ranges>
 
 namespace glocal::node {
 
@@ -25,10 +28,6 @@ using set_json = nlohmann::ordered_json;
 
 constexpr std::chrono::seconds set_call_time{10};
 
-api::set_log_position position_shown(const actors::set_position& at) {
-  return {std::to_string(at.load), at.offset};
-}
-
 std::string checked_set_name(std::string name) {
   if (!is_name(name))
     throw api_refusal{400, "a set's name has at most 31 lower-case letters, digits and '-', which must not be first",
@@ -36,30 +35,13 @@ std::string checked_set_name(std::string name) {
   return name;
 }
 
-/// A line of a request that is refused, with the status 422.
-struct refused_line {
-  const char* field;
-  members::bad_line what;
-};
-
-void read_lines(members::member_list& into, const set_json& body, const char* field) {
+void read_lines(members::member_list& into, const set_json& body, const char* field, members::name_rule names) {
   if (body.contains("down") || body.contains("up"))
     throw api_refusal{400, "a member's plan is no field: end its line as in 'down=50M up=10M', or use sets/plan",
                       "invalid"};
   if (body.contains(field))
-    if (auto bad = actors::add_lines(into, text_in(body, field)))
+    if (auto bad = actors::add_lines(into, text_in(body, field), names))
       throw refused_line{field, std::move(*bad)};
-}
-
-api_refusal refusal_of(const actors::set_error& failure) {
-  switch (failure.why) {
-  case actors::set_error::kind::unavailable: return {503, failure.what(), "unavailable"};
-  case actors::set_error::kind::unknown_outcome: return {504, failure.what(), "timeout"};
-  case actors::set_error::kind::damaged: return {500, failure.what(), "damaged"};
-  case actors::set_error::kind::too_large: return {409, failure.what(), "too_large"};
-  case actors::set_error::kind::invalid: break;
-  }
-  return {422, failure.what(), "invalid"};
 }
 
 std::vector<model::service> services_in_force(const store_caller& caller) {
@@ -109,21 +91,25 @@ public:
 
   api::set_list list(const api_call& call) const {
     const auto heads = heads_of_users();
+    auto records = actors::sets_of_records(rows_, rows_.heads());
     auto plans = actors::read_plans(rows_);
     auto users = users_of_sets(caller_);
     for (const auto& [name, head] : heads)
       users.try_emplace(name);
     for (const auto& [name, plan] : plans)
       users.try_emplace(name);
+    for (const auto& [name, count] : records)
+      users.try_emplace(name);
     api::set_list out;
     for (const auto& [name, its] : users) {
       if (call.query.contains("name") && call.query.at("name") != name)
         continue;
       const auto head = heads.find(name);
-      auto& row = out.sets.emplace_back(api::listed_set{.name = name, .exists = head != heads.end(), .services = its});
+      auto& row = out.sets.emplace_back(api::listed_set{
+          .name = name, .exists = head != heads.end() || records[name] > 0, .records = records[name], .services = its});
       if (plans.contains(name))
         row.plan = plan_if_limited(plans.at(name));
-      if (row.exists) {
+      if (head != heads.end()) {
         row.members = actors::count_members(rows_, head->second);
         row.position = position_shown(head->second.end);
       }
@@ -133,18 +119,13 @@ public:
 
   api_answer members(const api_call& call) const {
     const auto name = checked_set_name(call.query.contains("name") ? call.query.at("name") : "");
-    std::uint64_t limit = UINT64_MAX;
-    if (const auto stated = call.query.find("limit"); stated != call.query.end()) {
-      const auto* end = stated->second.data() + stated->second.size();
-      if (const auto read = std::from_chars(stated->second.data(), end, limit);
-          read.ec != std::errc{} || read.ptr != end)
-        throw api_refusal{400, "'limit' must be a number", "invalid"};
-    }
+    auto limit = number_in(call.query, "limit", UINT64_MAX, UINT64_MAX);
     const auto stored = rows_.head_of(name);
-    if (!stored)
+    if (!stored && !actors::sets_of_records(rows_, rows_.heads()).contains(name))
       throw api_refusal{404, "there is no set '" + name + "'", "not_found"};
     api_answer out{.type = "text/plain; charset=utf-8"};
-    out.more = [all = first_members(stored->head, limit), limit, after = std::string{}](std::string& text) mutable {
+    out.more = [all = stored ? first_members(stored->head, limit) : std::make_shared<const members::member_list>(),
+                limit, after = std::string{}](std::string& text) mutable {
       constexpr std::size_t piece_bytes = 256 << 10;
       bool goes_on = false;
       all->each_after(std::string{after}, [&](members::record one) {
@@ -169,7 +150,11 @@ public:
       throw api_refusal{400, "'" + wanted + "' is not " + (by == "label" ? "a label" : "an address or a prefix"),
                         "invalid"};
     constexpr std::size_t most_found = 10'000;
-    std::vector<api::found_member> found;
+    const auto names = config_.subscribers.names;
+    const auto folded = names.fold(wanted);
+    auto found = sets_of_name([&, &by = by, &wanted = wanted](std::optional<model::tenant_id> tenant) {
+      return by == "label" ? wanted : holder_of(*address, tenant);
+    });
     for (const auto& [name, head] : heads_of_users()) {
       const auto add = [&, &name = name](members::record one) {
         if (found.size() < most_found)
@@ -178,8 +163,8 @@ public:
       if (by == "address")
         each_around(head, *address, add);
       else
-        actors::read_members(rows_, head).each([&, &label = wanted](members::record one) {
-          if (one.label == label)
+        actors::read_members(rows_, head).each([&](members::record one) {
+          if (!members::name_in(one.key) && !one.label.empty() && names.fold(one.label) == folded)
             add(one);
         });
     }
@@ -202,6 +187,38 @@ private:
     return out;
   }
 
+  [[nodiscard]] std::string holder_of(const ip_prefix& address, std::optional<model::tenant_id> tenant) const {
+    const auto holder =
+        actors::holder_at(actors::history_of(rows_, address, {config_.subscribers.names, tenant}), actors::unix_now());
+    return holder ? holder->held.label : std::string{};
+  }
+
+  /// The sets that have a name as a member, and those of its records. @param name_in of a tenant, or of any.
+  [[nodiscard]] std::vector<api::found_member>
+  sets_of_name(const std::function<std::string(std::optional<model::tenant_id>)>& name_in) const {
+    const auto names = config_.subscribers.names;
+    const auto is_usable = [](const std::string& name) { return members::parse_name(name).has_value(); };
+    const auto heads = rows_.heads();
+    std::vector<api::found_member> out;
+    const auto add = [&](const std::string& set, std::string_view name, members::rate_plan plan, bool by_record) {
+      out.push_back(
+          {set, std::string{members::name_prefix}.append(name), std::string{name}, plan_if_limited(plan), by_record});
+    };
+    if (const auto name = name_in({}); is_usable(name))
+      for (const auto& [set, head] : heads)
+        if (!model::own_sets::is_one(set))
+          actors::read_keys(rows_, head, {members::name_key(names.fold(name))}).each([&](members::record one) {
+            add(set, members::spelling_of(one), one.plan, false);
+          });
+    for (const auto& [tenant, head] : actors::heads_of_records(heads))
+      if (const auto name = name_in(tenant); is_usable(name))
+        for (const auto& [folded, its] :
+             actors::read_records(rows_, head, {name}, names, actors::fixed_addresses::left_out))
+          for (const auto& set : its.terms.sets)
+            add(set, its.name, {}, true);
+    return out;
+  }
+
   /// At least the first `count`.
   [[nodiscard]] std::shared_ptr<const members::member_list> first_members(const actors::set_head& head,
                                                                           std::uint64_t count) const {
@@ -219,9 +236,9 @@ private:
       keys.push_back(members::key_of(ip_prefix::make(address.address, static_cast<std::uint8_t>(length))));
     std::ranges::sort(keys);
     auto wanted = actors::rows_with(keys);
-    // Matches come last, so the rows that have any are those that no address follows.
+    // Matches lie between addresses and names.
     wanted.row = [has_key = wanted.row](std::string_view first, std::string_view next) {
-      return has_key(first, next) || !members::address_of(next);
+      return has_key(first, next) || (!members::address_of(next) && first < members::before_names);
     };
     wanted.member = [&](std::string_view key) {
       const auto match = members::match_of(key);
@@ -238,21 +255,14 @@ private:
 /// The POSTs.
 class set_commands {
 public:
-  set_commands(store_caller caller, const set_tools& tools)
-      : caller_{std::move(caller)}, claims_{tools.claims}, uploads_{tools.uploads} {}
+  set_commands(store_caller caller, const cluster_config& config, const set_tools& tools)
+      : caller_{std::move(caller)}, config_{config}, claims_{tools.claims}, uploads_{tools.uploads} {}
 
   api_answer upload(const api_call& call) {
-    constexpr std::uint64_t spare_bytes = 256 << 20;
     const auto body = read_body(call.body);
     auto all = members_of(body);
-    const auto count = all.size();
-    // To commit it takes as much again.
-    if (count > actors::max_set_members || free_memory_bytes() < spare_bytes + all.bytes())
-      throw api_refusal{409, fmt::format("this node can't take more than these {} members; nothing was changed", count),
-                        "too_large"};
-    const auto id = body.contains("upload") ? text_in(body, "upload") : std::to_string(random_bits());
-    if (!uploads_->keep(id, std::move(all)))
-      throw api_refusal{429, "this node has too many uploads; try again in two minutes", "busy"};
+    const auto count = all.size(), bytes = all.bytes();
+    const auto id = keep_upload(body, *uploads_, std::move(all), count, bytes);
     return {.body = fields::to_json(api::set_upload{id, count}), .is_routine = true};
   }
 
@@ -265,9 +275,19 @@ public:
       throw api_refusal{
           422, "there are no members, so this would empty the set; to mean that, pass --allow-empty (allow_empty)",
           "empty"};
-    const api::set_change made{
-        .name = name, .members = count, .position = position_shown(claims_->load(name, std::move(all)).at)};
-    return {.body = fields::to_json(made), .subject = fmt::format("set {}, {} members", name, count)};
+    require_version_for(all);
+    const bool is_dry_run = strict_flag_in(body, "dry_run");
+    const auto done = claims_->load(name, std::move(all), {is_dry_run});
+    const api::set_change made{.name = name,
+                               .members = count,
+                               .added = done.added,
+                               .changed = done.changed,
+                               .removed = done.removed,
+                               .left_out = void_lines_shown(done.void_lines),
+                               .dry_run = is_dry_run,
+                               .position = position_shown(done.at)};
+    return {.body = fields::to_json(made),
+            .subject = fmt::format("set {}, {} members{}", name, count, is_dry_run ? ", dry run" : "")};
   }
 
   api_answer add(const api_call& call) {
@@ -283,8 +303,8 @@ public:
   api_answer change(const api_call& call) {
     const auto body = read_body(call.body);
     members::member_list added, removed;
-    read_lines(added, body, "add");
-    read_lines(removed, body, "remove");
+    read_lines(added, body, "add", config_.subscribers.names);
+    read_lines(removed, body, "remove", config_.subscribers.names);
     return commit(body, {std::move(added), std::move(removed)});
   }
 
@@ -292,6 +312,12 @@ public:
     const auto name = checked_set_name(text_in(read_body(call.body), "name"));
     if (const auto users = users_of_sets(caller_)[name]; !users.empty())
       throw api_refusal{409, "service " + users.front() + " names set " + name + "; change or delete the service first",
+                        "in_use"};
+    if (const auto count = actors::sets_of_records(claims_->rows(), claims_->rows().heads())[name]; count > 0)
+      throw api_refusal{409,
+                        fmt::format("the records of {} subscribers name set {}; 'glocal subscriber ls --set {}' lists "
+                                    "them. Change those first",
+                                    count, name, name),
                         "in_use"};
     const bool has_plan = actors::read_plans(claims_->rows()).contains(name), was_there = claims_->erase(name);
     if (has_plan)
@@ -309,7 +335,11 @@ public:
       throw api_refusal{422, down ? up.error() : down.error(), "invalid"};
     const members::rate_plan wanted{*down, *up};
     actors::write_plan(claims_->rows(), name, wanted);
-    const api::changed_set_plan made{name, claims_->rows().head_of(name).has_value(), plan_if_limited(wanted)};
+    const api::changed_set_plan made{
+        name,
+        claims_->rows().head_of(name) ||
+            actors::sets_of_records(claims_->rows(), claims_->rows().heads()).contains(name),
+        plan_if_limited(wanted)};
     return {.body = fields::to_json(made), .subject = "set " + name + ", " + plan_text(wanted)};
   }
 
@@ -322,12 +352,31 @@ private:
   members::member_list members_of(const set_json& body) {
     if (!body.contains("upload") && !body.contains("members"))
       throw api_refusal{400, "the body needs the string field 'members' or 'upload'", "invalid"};
-    auto out = body.contains("upload") ? uploads_->take(text_in(body, "upload")) : members::member_list{};
-    if (!out)
-      throw api_refusal{410, "this node has no such upload: it has failed, expired or been committed; begin again",
-                        "gone"};
-    read_lines(*out, body, "members");
-    return std::move(*out);
+    auto out = upload_in<members::member_list>(body, *uploads_);
+    read_lines(out, body, "members", config_.subscribers.names);
+    return out;
+  }
+
+  void require_version_for(const members::member_list& added) const {
+    if (added.names() > 0)
+      require_version(caller_, config_, "a name as a member of a set", {0, 4, 0});
+  }
+
+  /// Of the names among these members, those whose records name the set.
+  [[nodiscard]] std::vector<std::string> kept_by_records(const std::string& set,
+                                                         const members::member_list& removed) const {
+    std::vector<std::string> names, out;
+    removed.each_after(members::before_names, [&](members::record one) {
+      names.emplace_back(members::spelling_of(one));
+      return true;
+    });
+    if (!names.empty())
+      for (const auto& head : actors::heads_of_records(claims_->rows().heads()) | std::views::values)
+        for (const auto& [folded, its] : actors::read_records(claims_->rows(), head, names, config_.subscribers.names,
+                                                              actors::fixed_addresses::left_out))
+          if (std::ranges::contains(its.terms.sets, set))
+            out.push_back(its.name);
+    return out;
   }
 
   api_answer commit(const set_json& body, const actors::member_changes& changes) {
@@ -335,38 +384,31 @@ private:
     const auto name = checked_set_name(text_in(body, "name"));
     if (added.size() + removed.size() == 0)
       throw api_refusal{422, "there are no members to add or to remove", "empty"};
+    if (strict_flag_in(body, "dry_run"))
+      throw api_refusal{400, "only a load has a dry run; nothing was changed", "invalid"};
+    require_version_for(added);
+    const auto kept = kept_by_records(name, removed);
     if (added.size() == 0 && !claims_->rows().head_of(name))
-      throw api_refusal{404, "there is no set '" + name + "'", "not_found"};
+      throw api_refusal{404,
+                        kept.empty()
+                            ? "there is no set '" + name + "'"
+                            : fmt::format("set {} has no members, and the record of '{}' names it; change that "
+                                          "with 'glocal subscriber set --remove-set'",
+                                          name, kept.front()),
+                        "not_found"};
     const api::set_change made{.name = name,
                                .added = added.size(),
                                .removed = removed.size(),
+                               .kept_by_records = kept,
                                .position = position_shown(claims_->change(name, changes))};
     return {.body = fields::to_json(made), .subject = "set " + name, .is_routine = true};
   }
 
   const store_caller caller_;
+  const cluster_config& config_;
   const std::shared_ptr<const actors::file_claims> claims_;
   const std::shared_ptr<actors::set_uploads> uploads_;
 };
-
-/// Turns what the method throws into the API's answers. One that gives an api_answer has written the route's answer.
-template <class Answer, class Owner, class Method>
-void serve_set_route(api_handlers& to, const api::route<Answer>& route, std::shared_ptr<Owner> owner, Method method) {
-  to.serve(route, [owner = std::move(owner), method](const api_call& call) -> api_answer {
-    try {
-      if constexpr (std::is_same_v<decltype(std::invoke(method, *owner, call)), api_answer>)
-        return std::invoke(method, *owner, call);
-      else
-        return {.body = fields::to_json<Answer>(std::invoke(method, *owner, call))};
-    } catch (const actors::set_error& failure) {
-      throw refusal_of(failure);
-    } catch (const refused_line& bad) {
-      const auto error =
-          fmt::format("line {} of '{}': {}; nothing was changed", bad.what.line, bad.field, bad.what.why);
-      return {422, fields::to_json(api::refused_set_line{error, "bad_line", bad.what.line, bad.what.why})};
-    }
-  });
-}
 
 } // namespace
 
@@ -412,11 +454,8 @@ void add_set_api(api_handlers& to, const store_caller& caller, const cluster_con
   serve_set_route(to, api::nat_routes.list, queries, &set_queries::nats);
   serve_set_route(to, api::nat_routes.who, queries, &set_queries::port_users);
   serve_set_route(to, api::nat_routes.forwards, queries, &set_queries::forwards);
-  const auto commands = tools != nullptr ? std::make_shared<set_commands>(caller, *tools) : nullptr;
-  const auto refuse = [rights](const api_call&) -> api_answer {
-    rights.require_writes({store::put_op{store::table::sets, actors::set_keys::head(""), {}}});
-    throw api_refusal{403, "only store and MANO nodes change sets and forwards, and end flows", "wrong_role"};
-  };
+  const auto commands = tools != nullptr ? std::make_shared<set_commands>(caller, config, *tools) : nullptr;
+  const auto refuse = [rights](const api_call&) -> api_answer { refuse_change_of_sets(rights); };
   const auto serve_command = [&](const auto& route, api_answer (set_commands::*method)(const api_call&)) {
     if (commands)
       serve_set_route(to, route, commands, method);
@@ -433,6 +472,7 @@ void add_set_api(api_handlers& to, const store_caller& caller, const cluster_con
   serve_command(api::nat_routes.add_forward, &set_commands::forward);
   serve_command(api::nat_routes.remove_forward, &set_commands::unforward);
   serve_command(api::flow_routes.end, &set_commands::end_flows);
+  add_record_api(to, caller, config, rights, tools);
 }
 
 void add_edge_set_api(api_handlers& to, std::shared_ptr<const set_followers> followers) {

@@ -5,6 +5,7 @@
 #include "actors/sets/set_collector.hpp"
 #include "actors/subscribers/flow_endings.hpp"
 #include "actors/subscribers/lease_book.hpp"
+#include "actors/subscribers/record_keeper.hpp"
 #include "actors/subscribers/retention_clock.hpp"
 #include "actors/subscribers/usage_rows.hpp"
 #include "base/os/secret_file.hpp"
@@ -48,6 +49,9 @@ expected<void, std::string> subscriber_role::open() {
 
 child_list subscriber_role::children() const {
   child_list out{set_upkeep(), history_upkeep()};
+  out.push_back(named_child(actors::record_keeper::usual_name, [claims = tools_.claims](caf::local_actor& parent) {
+    return parent.spawn<actors::record_keeper>(claims);
+  }));
   const auto has_relay = [](const node_config& node) {
     return std::ranges::any_of(node.attachments, [](const auto& each) { return !each.dhcp_servers.empty(); });
   };

@@ -13,6 +13,7 @@
 #include "node/answers/metrics.hpp"
 #include "node/answers/nat.hpp"
 #include "node/answers/packets.hpp"
+#include "node/answers/records.hpp"
 #include "node/answers/reference/route_table.hpp"
 #include "node/answers/reference/typescript.hpp"
 #include "node/answers/routing.hpp"
@@ -50,8 +51,9 @@ A key with `?` is not in every answer, and `[…]` is a list. [HTTP API](api.md)
          section("Flows and paths", flow_routes) + section("Traffic", traffic_routes) +
          section("Traces and captures", packet_routes) + section("Services and classes", catalogue_routes) +
          section("Instances", instance_routes) + section("Edges", edge_routes) + section("Routing", routing_routes) +
-         section("LISP", lisp_routes) + section("Sets and subscribers", set_routes) + section("NAT", nat_routes) +
-         section("Faults", fault_routes) + section("Store", store_routes);
+         section("LISP", lisp_routes) + section("Sets and subscribers", set_routes) +
+         section("Subscribers' records", record_routes) + section("NAT", nat_routes) + section("Faults", fault_routes) +
+         section("Store", store_routes);
 }
 
 std::string metrics_page() {

@@ -22,7 +22,7 @@ struct set_options {
   std::string label;
   /// For each of `members` too, or for set_plan().
   std::string down = "unlimited", up = "unlimited";
-  bool allows_empty = false;
+  bool allows_empty = false, is_dry_run = false;
   /// Returns when the store has the change, and not when the edges do.
   bool skips_edges = false;
 };
@@ -59,6 +59,8 @@ int subscriber_disconnect(const set_options& options, const std::string& wanted,
 [[nodiscard]] std::optional<store_nodes> reach_sets(const set_options& options, int& code);
 /// Of milliseconds since 1970; `-` for none.
 [[nodiscard]] std::string utc_cell(std::optional<std::int64_t> ms);
+/// Copies an answer of plain text to standard output. @param what it has, for messages: `members`.
+int print_list(store_nodes& nodes, const store_options& how, const std::string& target, const std::string& what);
 /// `GET sets/find` for an address, a prefix or a label.
 [[nodiscard]] replied<api::found_member_list> find_members(store_nodes& nodes, const std::string& wanted);
 /// `GET subscribers/holders` for the same, at that time.

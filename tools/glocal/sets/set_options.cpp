@@ -2,6 +2,7 @@
 
 #include "tools/glocal/options.hpp"
 #include "tools/glocal/sets/nat_commands.hpp"
+#include "tools/glocal/sets/record_commands.hpp"
 #include "tools/glocal/sets/set_commands.hpp"
 
 #include <array>
@@ -44,9 +45,13 @@ public:
                                   "the file is CSV, and this column has the members; repeatable")
                       .option_text("NAME|NUMBER")
                       .one_value_each();
+    made.add_flag(
+        "--names", [&columns = options_.columns] { columns.has = members::file_content::names; },
+        "the arguments, lines or cells are subscribers' names, which stand for all their addresses");
     made.add_option("--label-column", &options_.columns.label, "the column of the labels")
         .option_text("NAME|NUMBER")
-        .needs(column);
+        .needs(column)
+        .excludes("--names");
     for (const auto& [way, into] : {std::pair{"down", &options_.columns.down}, {"up", &options_.columns.up}})
       made.add_option(std::string{"--"} + way + "-column", into, std::string{"the column of the plans' rates "} + way)
           .option_text("NAME|NUMBER")
@@ -175,26 +180,30 @@ void add_set_commands(command app) {
       "customer\n"
       "  zcat acl1.gz | glocal set load acl -\n\n"
       "A list has on each line an address, a prefix, a range, a network with its netmask or a match such as\n"
-      "src=10.1.0.0/16,proto=tcp, and then a label, if any. LibreQoS's ShapedDevices.csv needs no --column.\n"
+      "src=10.1.0.0/16,proto=tcp, and then a label, if any; or name=NAME, a subscriber.\n"
+      "LibreQoS's ShapedDevices.csv needs no --column.\n"
       "Exit code 7: the store has the set, and an edge not yet.");
   sub.add_option("FILE", &options.file, "a list, CSV or a ClassBench filter set; - is standard input").required();
   sub.add_flag("--allow-empty", options.allows_empty, "a file without members empties the set");
+  sub.add_flag("--dry-run", options.is_dry_run, "say what would be added, changed and removed, and change nothing");
 
   auto add = maker.add_sending(
       set, "add", "Add members to a set, or change their labels and plans, as one step",
-      "  glocal set add kids 10.1.0.7 2001:db8:7::/56 --label alice\n  glocal set add kids --file new.txt");
+      "  glocal set add kids 10.1.0.7 2001:db8:7::/56 --label alice\n  glocal set add kids --file new.txt\n"
+      "  glocal set add suspended name=dave");
   auto remove = maker.add_sending(
       set, "remove", "Remove members from a set, as one step",
       "  glocal set remove kids 10.1.0.7\n  glocal set remove kids --file cancelled.csv --column address");
   for (auto each : {add, remove}) {
-    auto named = each.add_option("MEMBER", &options.members, "addresses, prefixes, ranges or matches");
+    auto named = each.add_option("MEMBER", &options.members, "addresses, prefixes, ranges, matches or name=NAME");
     each.add_option("--file,-f", &options.file, "read them from a file, as 'set load' does")
         .option_text("FILE")
         .excludes(named);
   }
   add.add_option("--label", &options.label, "for each MEMBER, such as a subscriber's id")
       .option_text("TEXT")
-      .excludes("--file");
+      .excludes("--file")
+      .excludes("--names");
   for (auto rate : add_rates(add, options))
     rate.excludes("--file");
   sub = maker.add_named(
@@ -209,18 +218,20 @@ void add_set_commands(command app) {
   add_format(
       maker.add_named(set, "show", "Show a set, and what each edge has of it", "  glocal set show kids", set_show),
       options.how.format);
-  sub = maker.add(set, "find", "Show the members of all sets that contain an address, or have a label",
+  sub = maker.add(set, "find", "Show the sets that an address or a subscriber is in",
                   "  glocal set find 10.1.0.7\n  glocal set find alice",
                   [&](const set_options& given) { return set_find(given, wanted); });
-  sub.add_option("ADDRESS|LABEL", &wanted, "an address, a prefix or a label").required();
+  sub.add_option("ADDRESS|NAME", &wanted, "an address, a prefix, or a subscriber's name or label").required();
   add_format(sub, options.how.format);
   maker.add_named(set, "export", "Print all members of a set, as 'set load' reads them",
                   "  glocal set export kids > kids.txt", set_export);
   maker.add_named(set, "delete", "Delete a set that no service names", "  glocal set delete kids", set_delete);
 
-  auto subscriber = app.add_command("subscriber", "Show a subscriber or the usage of all, or end a subscriber's flows",
-                                    "  glocal subscriber show 10.1.0.7");
+  auto subscriber =
+      app.add_command("subscriber", "Keep subscribers' records, show one or the usage of all, or end its flows",
+                      "  glocal subscriber load billing.csv\n  glocal subscriber show 10.1.0.7");
   subscriber.see("See [subscribers](subscribers.md#commands)");
+  add_record_commands(subscriber, options);
   auto& time = app.variable<std::optional<std::string>>();
   sub = maker.add(subscriber, "show",
                   "Show what is wrong with a subscriber, and its record, addresses, sets, usage and flows",

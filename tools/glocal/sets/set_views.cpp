@@ -30,8 +30,11 @@ replied<api::set_list> ask_for_set(store_nodes& nodes, const std::string& name) 
 
 std::string sets_table(const std::vector<api::listed_set>& sets) {
   table out{{"SET", "MEMBERS", "SERVICES", "PLAN"}};
-  for (const auto& set : sets)
-    out.add({set.name, set.exists ? cell_of(set.members) : "never loaded", cell_of(set.services), plan_cell(set.plan)});
+  for (const auto& set : sets) {
+    const auto by_records = set.records == 0 ? "" : " and " + cell_of(set.records) + " by records";
+    out.add({set.name, set.exists ? cell_of(set.members) + by_records : "never loaded", cell_of(set.services),
+             plan_cell(set.plan)});
+  }
   return out.text();
 }
 
@@ -54,17 +57,8 @@ struct set_plan_request {
 
 /// Copies the members to standard output. @param query further parameters.
 int print_members(store_nodes& nodes, const set_options& options, const std::string& query) {
-  const auto said = node::fetch_from_node(
-      nodes.address(), api::set_routes.members.target("name=" + query_value(options.name) + query),
-      std::chrono::ceil<std::chrono::milliseconds>(std::chrono::duration<double>{options.how.timeout_s}),
-      [](std::string_view piece) { return static_cast<bool>(std::cout << piece); });
-  if (!std::cout.flush()) {
-    complain("the members could not all be written");
-    return failed;
-  }
-  if (!said)
-    return complain_of({{.error = "the members are incomplete: " + said.error().reason}});
-  return said->status == 200 ? done : complain_of(reply_of(*said, nodes.name()));
+  return print_list(nodes, options.how, api::set_routes.members.target("name=" + query_value(options.name) + query),
+                    "members");
 }
 
 set_state_at_edge state_at_edge(const said<api::sets_at_edge>& edge, const api::listed_set& set) {
@@ -94,6 +88,20 @@ std::optional<store_nodes> reach_sets(const set_options& options, int& code) {
   return store_nodes::find(options.how, code);
 }
 
+int print_list(store_nodes& nodes, const store_options& how, const std::string& target, const std::string& what) {
+  const auto said =
+      node::fetch_from_node(nodes.address(), target,
+                            std::chrono::ceil<std::chrono::milliseconds>(std::chrono::duration<double>{how.timeout_s}),
+                            [](std::string_view piece) { return static_cast<bool>(std::cout << piece); });
+  if (!std::cout.flush()) {
+    complain("the " + what + " could not all be written");
+    return failed;
+  }
+  if (!said)
+    return complain_of({{.error = "the " + what + " are incomplete: " + said.error().reason}});
+  return said->status == 200 ? done : complain_of(reply_of(*said, nodes.name()));
+}
+
 std::vector<said<api::sets_at_edge>> ask_edges_for_sets(const node::cluster_state& state) {
   auto all = ask_nodes(state, state.nodes, api::set_routes.at_edge);
   std::erase_if(all, [](const outcome& one) { return one.reachable && !one.is_given(); });
@@ -118,7 +126,7 @@ std::string plan_cell(const std::optional<members::rate_plan>& plan) {
 std::string members_table(const std::vector<api::found_member>& found) {
   table out{{"SET", "MEMBER", "LABEL"}};
   for (const auto& one : found)
-    out.add({one.set, one.member, one.label.empty() ? "-" : one.label});
+    out.add({one.set, one.member + (one.by_record ? " (record)" : ""), one.label.empty() ? "-" : one.label});
   return out.text();
 }
 
@@ -141,7 +149,7 @@ int set_show(const set_options& options) {
     const auto& set = sets.front();
     shown_set shown{set};
     table edges{{"EDGE", "MEMBERS", "STATE"}};
-    if (set.exists)
+    if (set.position)
       for (const auto& edge : ask_edges_for_sets(nodes.state())) {
         const auto& [has, state] = shown.edges[edge.node] = state_at_edge(edge, set);
         edges.add({edge.node, has ? cell_of(has->members) : "-",
@@ -151,7 +159,9 @@ int set_show(const set_options& options) {
       std::cout << printed_json(shown);
       return done;
     }
-    std::cout << sets_table(sets) << (set.exists ? "\n" : "") << edges.text();
+    std::cout << sets_table(sets) << (set.position ? "\n" : "") << edges.text();
+    if (set.records > 0)
+      std::cout << "\n'glocal subscriber ls --set " << set.name << "' lists the records that name it.\n";
     if (set.members == 0)
       return done;
     std::cout << "\nThe first members ('glocal set export' prints all):\n";
@@ -174,7 +184,7 @@ int set_find(const set_options& options, const std::string& wanted) {
         std::cout << (options.how.format == output::json ? printed_json(body) : members_table(found));
         if (found.empty())
           complain(parse_prefix(wanted) ? "no set has " + wanted
-                                        : "'" + wanted + "' is no address, and no member has it as its label");
+                                        : "'" + wanted + "' is no address, and no set has it as a name or a label");
         return found.empty() ? no_match : done;
       });
 }
