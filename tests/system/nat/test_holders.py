@@ -13,8 +13,8 @@ import pytest
 from testbed import eventually
 from testbed.access import account
 from testbed.provider.network import GOOD, SUBSCRIBER, await_whole
-from tests.system.nat.natted_provider import (CLOSED, OPEN, SERVER, SUBSCRIBERS, THIRD, carries, never_passes, passes, provider_file,
-                                              start)
+from tests.system.nat.natted_provider import (CLOSED, OPEN, SERVER, SUBSCRIBERS, THIRD, Sockets, carries, never_passes, passes,
+                                              provider_file, start)
 
 pytestmark = pytest.mark.long
 DIALLED, FILED, LISTED, UPGRADED = SUBSCRIBERS[:4]
@@ -173,6 +173,23 @@ def test_a_forward_of_the_last_release_gets_its_present_holder(lab):
     assert forward_to(lab, own)["why_not"] == "hank holds the address"
     ports = iter(range(7100, 7200))
     eventually(lambda: never_passes(lab.outside, (THIRD, next(ports)), lab.inside, own, public), "the port is closed")
+
+
+def test_a_disconnect_resets_connections_of_no_service(lab):
+    addresses = "10.2.0.67", "2001:db8:101::67"
+    lab["upstream"].sh("ip route add 10.2.0.0/24 via 203.0.113.1")
+    lab.glocal("subscriber", "set", "office", "--addresses", ",".join(addresses))
+    office = Sockets(lab["dhcp"])
+    for own in addresses:
+        server = GOOD.like(own), 7010
+        lab.outside.run(f"hold({server}, socket.create_server({server}, family=socket.AF_INET{'6' * (':' in own)}))")
+        assert office.connect(own, (own, 0), server) is None
+        lab.outside.accept(own, server)
+        assert all(carries(office, lab.outside, own) for _ in range(20))  # enough to be offloaded
+    assert shown(lab, "office")["flows"] == []
+    lab.glocal("subscriber", "disconnect", "office")
+    for own in addresses:
+        assert [end.run(f"held[{own!r}].settimeout(10); held[{own!r}].recv(1)") for end in (office, lab.outside)] == ["ECONNRESET"] * 2
 
 
 def test_a_disconnect_ends_a_stored_mapping_and_leaves_the_forward_after_a_failover(lab):
