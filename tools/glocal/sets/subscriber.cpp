@@ -4,7 +4,6 @@
 #include "base/net.hpp"
 #include "node/answers/catalogue.hpp"
 #include "node/answers/instances.hpp"
-#include "node/answers/records.hpp"
 #include "tools/glocal/clusters.hpp"
 #include "tools/glocal/flows/flow_ending.hpp"
 #include "tools/glocal/flows/flow_search.hpp"
@@ -13,7 +12,7 @@
 #include "tools/glocal/flows/flows.hpp"
 #include "tools/glocal/sets/nat_commands.hpp"
 #include "tools/glocal/sets/recent_drops.hpp"
-#include "tools/glocal/sets/set_commands.hpp"
+#include "tools/glocal/sets/record_commands.hpp"
 #include "tools/glocal/sets/subscriber_problems.hpp"
 #include "tools/glocal/table.hpp"
 
@@ -89,12 +88,13 @@ expected<std::vector<api::found_member>, int> members_of_subscriber(store_nodes&
   if (const auto address = parse_prefix(wanted))
     facts.addresses.push_back(*address);
   const bool is_name = facts.addresses.empty();
-  const auto is_news = [&](const std::optional<ip_prefix>& address) {
+  const auto is_news = [&](const std::string& member) {
+    const auto address = parse_prefix(member);
     return address && is_name && !std::ranges::contains(facts.addresses, *address);
   };
-  const auto follow = [&](const std::optional<ip_prefix>& address) {
-    if (address && is_news(address))
-      questions.push_back(to_string(facts.addresses.emplace_back(*address)));
+  const auto follow = [&](const std::string& member) {
+    if (is_news(member))
+      questions.push_back(to_string(facts.addresses.emplace_back(parse_prefix(member).value())));
   };
   const auto held = find_holders(nodes, wanted, std::chrono::system_clock::time_point::max()); // clocks may differ
   if (held.status != 200)
@@ -102,7 +102,7 @@ expected<std::vector<api::found_member>, int> members_of_subscriber(store_nodes&
   facts.holders = held.body.holders;
   facts.name = held.body.name.value_or(is_name ? wanted : "");
   for (const auto& one : facts.holders)
-    follow(parse_prefix(one.address));
+    follow(one.address);
   for (std::size_t i = 0; i < questions.size() && i <= most_followed; ++i) {
     const auto reply = find_members(nodes, questions[i]);
     if (reply.status != 200)
@@ -110,13 +110,13 @@ expected<std::vector<api::found_member>, int> members_of_subscriber(store_nodes&
     for (const auto& one : reply.body.members) {
       all[{one.label, one.member, one.set}] = one;
       facts.sets.insert(one.set);
-      if (i > 0 || !is_news(parse_prefix(one.member)))
+      if (i > 0 || !is_news(one.member))
         continue;
       const auto is_taken = is_held_by_another(nodes, one);
       if (!is_taken)
         return unexpected{is_taken.error()};
       if (!*is_taken)
-        follow(parse_prefix(one.member));
+        follow(one.member);
     }
   }
   return all | std::views::values | std::ranges::to<std::vector>();
@@ -146,15 +146,14 @@ struct record_finding {
 
 /// @error an exit code.
 expected<record_finding, int> record_of_subscriber(store_nodes& nodes, const std::string& name, std::uint32_t tenant) {
-  const auto of_tenant = "tenant=" + std::to_string(tenant);
   if (!name.empty()) {
-    const auto own = nodes.ask(api::record_routes.one, {of_tenant + "&name=" + query_value(name)}, true);
+    const auto own = find_record(nodes, name, tenant);
     if (own.status == 200)
       return record_finding{own.body};
     if (own.status != 404 && own.status != 400) // a label that can be no record's name has none
       return unexpected{complain_of(own)};
   }
-  const auto others = nodes.ask(api::record_routes.list, {of_tenant + "&limit=1"}, true);
+  const auto others = nodes.ask(api::record_routes.list, {"limit=1&tenant=" + std::to_string(tenant)}, true);
   return record_finding{.is_missing = others.status == 200 && others.body.total > 0};
 }
 
@@ -247,19 +246,13 @@ std::string table_of_fields(std::vector<std::string> header, const std::vector<R
   return out.text();
 }
 
-std::string record_table(const api::subscriber_record& record) {
-  table out{{"RECORD", "PLAN", "SETS", "SITE", "FIXED ADDRESSES"}};
-  out.add({record.name, plan_cell(record.plan), cell_of(record.sets), cell_of(record.site), cell_of(record.addresses)});
-  return out.text();
-}
-
 void print_subscriber(const shown_subscriber& it, const std::vector<api::listed_path>& paths) {
   for (const auto& each : it.problems)
     std::cout << "! " << each << '\n';
   if (!it.other_candidates.empty())
     std::cout << "That port may also be in use by " << cell_of(it.other_candidates) << "; see 'glocal nat who'.\n";
   std::cout << (it.problems.empty() && it.other_candidates.empty() ? "" : "\n")
-            << (it.record ? record_table(*it.record) + '\n' : "")
+            << (it.record ? records_table({*it.record}) + '\n' : "")
             << (it.holders.empty() ? "" : holders_table(it.holders) + '\n')
             << (it.sets.empty() ? "It is in no set.\n" : members_table(it.sets)) << '\n'
             << (it.subscribers.empty() ? "" : plans_table(it.subscribers) + '\n')
