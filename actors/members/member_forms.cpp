@@ -45,7 +45,9 @@ unexpected<std::string> runs_on(std::string_view text, std::size_t taken) {
 /// @param text is no member, and does not begin with an address.
 unexpected<std::string> with_hint_at_names(std::string_view text, const std::string& problem) {
   const auto word = text.substr(0, text.find_first_of(" \t"));
-  const bool may_be_name = !word.empty() && word != "any" && !word.starts_with('@') && !word.contains('=');
+  const bool may_be_name = !word.empty() && word != "any" && !word.starts_with('@') &&
+                           word.find_first_of("=:/,;") == std::string_view::npos &&
+                           !(word.contains('.') && word.find_first_not_of("0123456789.") == std::string_view::npos);
   return unexpected{may_be_name ? problem + "; for a subscriber's name, write name=NAME" : problem};
 }
 

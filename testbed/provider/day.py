@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 from testbed import ClusterFile, Failure, Lab, eventually
+from testbed.access import account
 from testbed.provider import records
 from testbed.provider.forbidden import Counter, Knocking
 from testbed.provider.network import ADULT, DELEGATED, DELEGATOR, GOOD, MALICIOUS, SUBSCRIBER, Addresses, await_whole, public_address
@@ -19,13 +20,21 @@ KID = Addresses("10.1.0.8", "2001:db8:100::8")
 RESIDENTS = [*SUBSCRIBER, *KID, "10.1.0.42", "10.1.0.73", "10.1.0.90"]
 PUBLIC = sorted({public_address(address) for address in RESIDENTS if ":" not in address})
 # Subscribers whose only traffic is that of an event.
-DEBTOR = Addresses("10.1.0.12", "2001:db8:100::12")
+DEBTOR, REDIALLED = Addresses("10.1.0.12", "2001:db8:100::12"), Addresses("10.1.0.11", "2001:db8:100::11")
 SAVER = Addresses("10.1.0.13", "2001:db8:100::13")
 FRIEND = Addresses("10.1.0.14", "2001:db8:100::14")
 # The host `neighbour`.
 NEIGHBOUR = Addresses("10.1.0.15", "2001:db8:100::15")
 # A site that events block and open again.
 NEWS = Addresses("192.0.2.77", "2001:db8:f::77")
+# Dan's and Lee's addresses come from the broadband gateway.
+BILLING = f"""Username,IPv4,IPv6,Down Mbps,Up Mbps,Sets
+kim,{KID.v4},{KID.v6},,,kids
+sue,{SAVER.v4},{SAVER.v6},,,
+nora,{NEIGHBOUR.v4},{NEIGHBOUR.v6},,,
+dan,,,200,50,
+lee,,,200,50,
+"""
 # No outcome is judged by its time: this only ends the wait for one that does not come.
 TIMEOUT_S = 40
 PORTS_PER_VISIT = 5000
@@ -50,15 +59,16 @@ def reference_file() -> ClusterFile:
         file.attachment(border)["bgp"]["announce"].append("10.1.0.0/24")
     file.link("transit")["hosts"][0]["loopback"] += NEWS
     file.link("access")["hosts"][0]["addresses"] = [f"{address}/{64 if ':' in address else 24}"
-                                                    for address in (*RESIDENTS, *DEBTOR, *SAVER, *FRIEND)]
+                                                    for address in (*RESIDENTS, *REDIALLED, *DEBTOR, *SAVER, *FRIEND)]
     file.link("access")["hosts"].append({"name": "neighbour", "addresses": [f"{NEIGHBOUR.v4}/24", f"{NEIGHBOUR.v6}/64"]})
     return file
 
 
 class Day:
-    """Made for a lab that runs reference_file(). live() takes it through one event, and end() judges the records."""
+    """Made for a lab that runs reference_file(). live() takes it through one event, and end() judges the records.
+    A release before 0.4.0 needs `has_billing=False`, and can't live the events that change a subscriber's record."""
 
-    def __init__(self, lab: Lab, report: Report) -> None:
+    def __init__(self, lab: Lab, report: Report, has_billing: bool = True) -> None:
         self.lab, self._report, self._event = lab, report, "the morning"
         self.traffic: dict[str, Traffic] = {}
         self.forbidden: dict[str, Counter] = {}
@@ -69,6 +79,10 @@ class Day:
         lab["upstream"].start_program("sites", *GOOD, *NEWS).expect("listening")
         lab["delegator"].start_program("delegator", DELEGATOR, DELEGATED).expect("listening")
         self._records = records.Records(lab)
+        if has_billing:
+            self.load_billing()
+        else:
+            lab.glocal("set", "load", "kids", "-", input="".join(f"{address} kim\n" for address in KID))
         self._forbid()
         self.begin_traffic("subscriber", RESIDENTS)
         self._check_public_addresses()
@@ -76,11 +90,21 @@ class Day:
         self._status = StatusWatch(lab, self.traffic["subscriber"])
         self._conclude()
 
+    def load_billing(self) -> None:
+        self.lab.glocal("subscriber", "load", "-", input=BILLING)
+
+    def tell(self, node: str, status: str, user: str, addresses: Sequence[str], *attributes: str) -> None:
+        """As the broadband gateway, of a session with an address of each IP version."""
+        radius = self.lab.file.node(node)["radius"]
+        secret = radius.get("secret") or (self.lab.directory / radius["secret_file"]).read_text()
+        if not account(self.lab["store3"], radius["listen"], secret, status, user, f"Framed-IP-Address = {addresses[0]}",
+                       f"Framed-IPv6-Address = {addresses[1]}", *attributes):
+            raise Failure(f"{node} does not answer the RADIUS {status}")
+
     def _forbid(self) -> None:
         inside, outside = self.lab["subscriber"], self.lab["upstream"]
         self.lab.glocal("set", "load", "adult", "-", input="\n".join(ADULT))
         self.lab.glocal("set", "load", "suspended", "-", "--allow-empty", input="")
-        self.lab.glocal("set", "load", "kids", "-", input="".join(f"{address} kim\n" for address in KID))
         self.await_open("subscriber", SUBSCRIBER, ADULT)
         self.forbidden = {
             "nothing reaches the malicious site": Knocking(inside, outside, list(zip(SUBSCRIBER, MALICIOUS))),

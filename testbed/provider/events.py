@@ -6,11 +6,11 @@ import functools
 import random
 from collections.abc import Iterator
 
-from testbed import Failure, eventually
-from testbed.access import DhcpClient, account
+from testbed import eventually
+from testbed.access import DhcpClient
 from testbed.provider.bypass import await_bypass, await_crossing, bypassed_share
 from testbed.provider.connection import Connection
-from testbed.provider.day import DEBTOR, KID, NEWS, SAVER, TIMEOUT_S, Day, Event
+from testbed.provider.day import DEBTOR, KID, NEWS, REDIALLED, SAVER, TIMEOUT_S, Day, Event
 from testbed.provider.neighbour import neighbour_stays
 from testbed.provider.network import ADULT, GOOD, SUBSCRIBER, birdc
 from testbed.provider.plans import SLOW, SLOW_KBPS, await_plan, exceed_slow_plan
@@ -132,27 +132,40 @@ def block_at_firewalls(day: Day) -> Iterator[None]:
 
 @contextlib.contextmanager
 def suspend(day: Day) -> Iterator[None]:
-    """During a download, and with a silent connection. The others' traffic goes on."""
+    """By name, during a download, and with a silent connection. The subscriber then redials with a capital letter, and gets other
+    addresses, and billing's export is loaded again. The others' traffic goes on."""
+    def is_in_force(address: str) -> bool:
+        return all(day.lab.api(edge).json(f"subscribers/edge?wanted={address}")["subscribers"] for edge in ("sub1", "sub2"))
+
+    day.tell("dc1", "Start", "dan", DEBTOR)
     connections = [Connection(day.lab, source, kind) for source in DEBTOR for kind in ("download", "quiet")]
-    day.lab.glocal("set", "add", "suspended", *DEBTOR, "--label", "dan")
+    day.lab.glocal("set", "add", "suspended", "name=dan")
     for connection in connections:
         connection.await_reset(TIMEOUT_S)
-    with day.forbidding("nothing of the suspended subscriber gets out", "subscriber", DEBTOR, NEWS):
+    day.await_open("subscriber", REDIALLED, NEWS)
+    day.tell("dc1", "Stop", "dan", DEBTOR)
+    day.tell("dc2", "Start", "Dan", REDIALLED)
+    eventually(lambda: all(map(is_in_force, REDIALLED)), "the edges know the new addresses", TIMEOUT_S)
+    with day.forbidding("nothing of the suspended subscriber gets out", "subscriber", REDIALLED, NEWS):
+        day.load_billing()
+        day.await_open("subscriber", DEBTOR, NEWS)
+        found = day.lab.glocal.json("set", "find", REDIALLED.v6)["members"]
+        day.show("dan redials as Dan", f"{' and '.join(REDIALLED)} are in the set {', '.join(one['set'] for one in found)}")
         yield
-    day.lab.glocal("set", "remove", "suspended", *DEBTOR)
-    day.await_open("subscriber", DEBTOR, NEWS)
+    day.lab.glocal("set", "remove", "suspended", "name=dan")
+    day.await_open("subscriber", REDIALLED, NEWS)
+    day.tell("dc2", "Stop", "Dan", REDIALLED)
 
 
 @contextlib.contextmanager
 def give_faster_plan(day: Day) -> Iterator[None]:
     """During two downloads, one in each IP version, which share the plan."""
     glocal = day.lab.glocal
-    glocal("set", "plan", "basic", "--down", SLOW, "--up", "unlimited")
-    glocal("set", "add", "basic", *SAVER, "--label", "sue")
+    glocal("subscriber", "set", "sue", "--down", SLOW)
     await_plan(day.lab, "sue", SLOW_KBPS)
     downloads = [Connection(day.lab, source) for source in SAVER]
     day.find("the downloads keep to their plan", ["they are faster"] if exceed_slow_plan(downloads) else [])
-    glocal("set", "add", "basic", *SAVER, "--label", "sue", "--down", "100M", "--up", "20M")
+    glocal("subscriber", "set", "sue", "--down", "100M", "--up", "20M")
     eventually(lambda: exceed_slow_plan(downloads), "the same downloads get faster", TIMEOUT_S)
     received = sum(each.received() for each in downloads)
     for each in downloads:
@@ -160,7 +173,7 @@ def give_faster_plan(day: Day) -> Iterator[None]:
     yield
     eventually(lambda: sum(int(one["down_bytes"]) for one in glocal.json("subscriber", "usage", "sue")["usage"]) >= received,
                "they are in the subscriber's usage", TIMEOUT_S)
-    glocal("set", "delete", "basic")
+    day.load_billing()
 
 
 @contextlib.contextmanager
@@ -177,20 +190,13 @@ def grow_the_pool(day: Day) -> Iterator[None]:
 @contextlib.contextmanager
 def laptop_stays(day: Day) -> Iterator[None]:
     """A kid's, with a lease and an address by SLAAC. The broadband gateway tells one datacentre of its start, the other of its stop."""
-    def tell(node: str, status: str) -> None:
-        radius = day.lab.file.node(node)["radius"]
-        secret = radius.get("secret") or (day.lab.directory / radius["secret_file"]).read_text()
-        if not account(day.lab["store3"], radius["listen"], secret, status, "lee", f"Framed-IP-Address = {addresses[0]}",
-                       f"Framed-IPv6-Address = {addresses[1]}", 'Filter-Id = "kids"'):
-            raise Failure(f"{node} does not answer the RADIUS {status}")
-
     def have_all_edges_the_change() -> bool:
         kids = day.lab.glocal.json("set", "show", "kids")
-        return all(edge["position"] == kids["position"] for edge in kids["edges"].values())
+        return "position" in kids and all(edge["position"] == kids["position"] for edge in kids["edges"].values())
 
     client = DhcpClient(day.lab, "laptop")
     addresses = (client.address, day.lab["laptop"].sh(f"ip route get {GOOD.v6}").partition(" src ")[2].split()[0])
-    tell("dc1", "Start")
+    day.tell("dc1", "Start", "lee", addresses, 'Filter-Id = "kids"')
     eventually(have_all_edges_the_change, "all edges know the new kid", TIMEOUT_S)
     day.begin_traffic("laptop", addresses)
     connection = day.lab["laptop"].start_program("connection", client.address, GOOD.v4, "quiet")
@@ -198,7 +204,7 @@ def laptop_stays(day: Day) -> Iterator[None]:
     connection.finish()
     with day.forbidding("nothing of the laptop reaches the adult site", "laptop", addresses, ADULT):
         yield
-    tell("dc2", "Stop")
+    day.tell("dc2", "Stop", "lee", addresses, 'Filter-Id = "kids"')
     day.await_open("laptop", addresses, ADULT)
     day.traffic.pop("laptop").end()
     client.leave()

@@ -49,11 +49,11 @@ def neighbour_stays(day: Day) -> Iterator[None]:
     lab.await_edges("friends")
     await_verdict(day, "with a service that names both", "delivered")
     connections = [*connect("download"), *connect("quiet")]
-    lab.glocal("set", "add", "suspended", *NEIGHBOUR)
+    lab.glocal("subscriber", "set", "nora", "--add-set", "suspended")
     for each in connections:
         each.await_reset(TIMEOUT_S)
     await_verdict(day, "with its receiver suspended", "receiver_blocked")
-    lab.glocal("set", "remove", "suspended", *NEIGHBOUR)
+    lab.glocal("subscriber", "set", "nora", "--remove-set", "suspended")
     await_verdict(day, "with a service that names both", "delivered")
 
     connections = connect("download")

@@ -186,6 +186,11 @@ def ask_for_changes(ask):
     ask.post(STORE, "sets/change", {"name": "spare", "add": "10.7.0.0/16", "remove": "10.9.0.0/16"})
     ask.post(STORE, "sets/delete", {"name": "spare"})
     ask.post(EDGE, "sets/delete", {"name": "spare"})
+    ask.change("subscriber load -", input="10.1.0.97 erin down=10M up=1M sets=suspended\nname=fred\nname=gail\n")
+    upload = ask.post(STORE, "subscribers/upload", {"records": "10.1.0.97 erin down=10M up=1M sets=suspended\n"})["upload"]
+    ask.post(STORE, "subscribers/load", {"records": "name=fred\n", "upload": upload, "dry_run": True})
+    ask.post(STORE, "subscribers/set", {"name": "fred", "add_sets": ["kids"]})
+    ask.post(STORE, "subscribers/remove", {"names": ["gail"]})
 
     eventually(lambda: account(lab[DATA_CENTRE], RADIUS, "only-for-labs", "Start", "carol", "Framed-IP-Address = 10.1.0.50"),
                "RADIUS answers")
@@ -305,7 +310,8 @@ def ask_the_nodes(ask):
     for target in ("catalogue", "catalogue/show?kind=service&name=internet", "catalogue/history?kind=service&name=extra", "instances",
                    "edges", "secret", "sets", "sets/members?name=kids", "sets/find?label=bob", "subscribers/usage",
                    "subscribers/holders?label=carol", "nat", "nat/who?public=198.51.100.0:30001", "nat/forwards", "lisp/registrations",
-                   "subscribers/hours?label=alice", "lisp/subscribers", "lisp/requesters"):
+                   "subscribers/hours?label=alice", "subscribers/record?name=erin", "subscribers/records", "subscribers/unknown",
+                   "subscribers/export", "sets/find?label=erin", "lisp/subscribers", "lisp/requesters"):
         ask.get(STORE, target)
     for target in "health", "vnf/logs?instance=fw-1":
         ask.get(DATA_CENTRE, target)

@@ -42,7 +42,7 @@ def test_a_provider_on_the_last_release_is_upgraded_under_traffic(report, tmp_pa
     with Lab(tools=installed) as lab:
         lab.up(reference_file())
         assert all(node["version"].startswith("0.3.0") for node in lab.nodes().values())
-        day = Day(lab, report)
+        day = Day(lab, report, has_billing=False)
         comes, change, goes = plan(["laptop", "block a site by a service", "laptop"])
         day.live(comes)
         day.live(change)
@@ -53,6 +53,8 @@ def test_a_provider_on_the_last_release_is_upgraded_under_traffic(report, tmp_pa
             for node in ("store3", "dc1", "dc2", "sub1", "border1", "sub2", "border2"):
                 if node == "border2":
                     eventually(lambda: oldest_version(lab) == "0.3.0 told border2", "the last node keeps new features off", 30)
+                    for change in (("subscriber", "set", "dan"), ("set", "add", "suspended", "name=dan")):
+                        assert "Upgrade that node first" in lab.glocal.exits(1, *change, "--node", "dc1").stderr
                 day.live(Event(f"upgrade {node}", functools.partial(reload, node), loses_records=node.startswith("sub")))
         eventually(lambda: oldest_version(lab).startswith(lab.nodes()["store3"]["version"] + " told"), "all have the new version", 30)
 
@@ -61,5 +63,6 @@ def test_a_provider_on_the_last_release_is_upgraded_under_traffic(report, tmp_pa
         assert not any("damaged_files" in node for node in lab.nodes().values())
         assert not writer.lost()
         assert stored(lab) == before
+        day.load_billing()
         day.live(goes)
         day.end()
