@@ -1,7 +1,7 @@
 find_path(XXHASH_INCLUDE_DIR xxhash.h REQUIRED)
 glocal_library(glocal_base
   SOURCES base64.cpp duration.cpp os/conntrack_sizes.cpp os/cpu_set.cpp os/directories.cpp os/net_device.cpp os/processors.cpp escape.cpp hash.cpp interned.cpp log.cpp memory.cpp net.cpp os/realtime_threads.cpp os/secret_file.cpp os/shared_turn.cpp os/socket_buffer.cpp os/state_file.cpp sha256.cpp os/thread.cpp os/thread_watch.cpp cluster_clock.cpp events.cpp
-          fields/fields.cpp fields/json.cpp os/datagram_address.cpp written_number.cpp
+          fields/fields.cpp fields/json.cpp os/datagram_address.cpp written_number.cpp time_zone.cpp
   LINKS nlohmann_json::nlohmann_json OpenSSL::Crypto spdlog::spdlog Threads::Threads)
 
 glocal_test(base_test

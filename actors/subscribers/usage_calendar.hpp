@@ -4,6 +4,8 @@
 // An hour begins where the zone's clocks show a full hour, or are set. So each lies in one day, and a day has 23 or 25
 // of them when daylight saving time begins or ends. Threading: immutable, so thread-safe.
 
+#include "base/time_zone.hpp"
+
 #include <chrono>
 #include <string>
 #include <vector>
@@ -17,7 +19,7 @@ public:
   using time_point = std::chrono::sys_seconds;
 
   /// REQUIRES: the IANA database has that zone, as the cluster file's check makes sure.
-  explicit usage_calendar(std::string_view zone) : zone_{std::chrono::locate_zone(zone)} {}
+  explicit usage_calendar(std::string_view zone) : zone_{find_time_zone(zone)} {}
 
   [[nodiscard]] std::chrono::year_month_day day_of(time_point when) const;
   /// Its beginning.

@@ -8,6 +8,7 @@
 #include <spdlog/fmt/fmt.h>
 
 #include <format>
+#include <fstream>
 #include <random>
 #include <ranges>
 
@@ -85,6 +86,13 @@ TEST_CASE("usage is cut at the hours and days of the zone") {
   CHECK(std::format("{:%F}", calendar.day_of(utc)) == std::string_view{hour}.substr(0, 10));
   CHECK(calendar.last_hours(utc).back() == calendar.hour_of(utc));
   CHECK(calendar.last_hours(utc).size() == 48);
+}
+
+TEST_CASE("usage goes by the machine's time zones, and not by a copy in the C++ library") {
+  REQUIRE(find_time_zone("Europe/Atlantis") == nullptr);
+  std::string first_line;
+  std::getline(std::ifstream{"/usr/share/zoneinfo/tzdata.zi"}, first_line);
+  CHECK(first_line == "# version " + get_tzdb().version);
 }
 
 TEST_CASE("usage counts each byte once by day and by hour, whatever fails, restarts, steps back or changes its zone") {

@@ -1,5 +1,6 @@
 #include "node/config/config_keys.hpp"
 
+#include "base/time_zone.hpp"
 #include "dataplane/southbound/port_config.hpp"
 #include "node/config/config_catalogue.hpp"
 #include "node/config/config_routing_keys.hpp"
@@ -573,13 +574,9 @@ syntax<cpu_set> cpu_list() {
 
 syntax<std::string> time_zone_name() {
   return text().checked([](const yaml_field& in, std::string& name) {
-    try {
-      if (in.is_scalar())
-        (void)std::chrono::locate_zone(name);
-    } catch (const std::runtime_error&) {
+    if (in.is_scalar() && find_time_zone(name) == nullptr)
       in.error("unknown time zone " + node::quoted(name),
                "write a name of /usr/share/zoneinfo, such as Europe/Berlin or UTC");
-    }
   });
 }
 
