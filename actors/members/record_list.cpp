@@ -3,20 +3,35 @@
 #include "actors/members/member_errors.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <memory>
-#include <numeric>
+#include <ranges>
 
 namespace glocal::members {
 
 namespace {
 
-/// The places of a list's elements, in the order of their keys and then in their own.
+/// The places of keys of one kind, in their order and then in their own. Most comparisons end within the 16 bytes that
+/// are sorted along, and so miss no cache.
 std::vector<std::uint32_t> order_by(std::size_t count, const auto& key_at) {
-  std::vector<std::uint32_t> out(count);
-  std::ranges::iota(out, 0U);
-  if (!std::ranges::is_sorted(out, {}, key_at))
-    std::ranges::stable_sort(out, {}, key_at);
-  return out;
+  struct sorted_key {
+    std::array<std::uint64_t, 2> beginning{};
+    std::uint32_t place = 0;
+  };
+  std::vector<sorted_key> keys(count);
+  for (std::uint32_t place = 0; auto& each : keys) {
+    key_at(each.place = place++).copy(reinterpret_cast<char*>(each.beginning.data()), sizeof each.beginning, 1);
+    for (auto& word : each.beginning)
+      word = std::endian::native == std::endian::little ? std::byteswap(word) : word;
+  }
+  std::ranges::sort(keys, [&](const sorted_key& one, const sorted_key& other) {
+    if (one.beginning[0] != other.beginning[0])
+      return one.beginning[0] < other.beginning[0];
+    if (one.beginning[1] != other.beginning[1])
+      return one.beginning[1] < other.beginning[1];
+    return std::pair{key_at(one.place), one.place} < std::pair{key_at(other.place), other.place};
+  });
+  return keys | std::views::transform(&sorted_key::place) | std::ranges::to<std::vector>();
 }
 
 } // namespace

@@ -64,7 +64,7 @@ private:
 
   std::string text_;
   std::vector<entry> entries_;
-  /// Of IPv4 and of IPv6, as a file is often in the order of both.
+  /// Of IPv4 and of IPv6.
   std::array<std::vector<fixed_address>, 2> addresses_;
   /// Each text of terms once, with its first line; the first is the empty one.
   std::vector<std::pair<std::string, std::uint32_t>> terms_{{std::string{}, 0U}};
