@@ -6,7 +6,6 @@ add_test(NAME bench_records COMMAND Python3::Interpreter -m benchmarks.bench_sub
 glocal_cluster_tests(bench_subscribers)
 glocal_cluster_tests(bench_records)
 set_tests_properties(bench_subscribers bench_records PROPERTIES ENVIRONMENT "GLOCAL_BUILD=${CMAKE_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
-set_tests_properties(bench_subscribers PROPERTIES ENVIRONMENT "GLOCAL_BUILD=${CMAKE_BINARY_DIR};PYTHONDONTWRITEBYTECODE=1")
 add_test(NAME bench_accounting COMMAND Python3::Interpreter -m benchmarks.bench_subscribers.bench_accounting --sessions 500
          WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
 glocal_cluster_tests(bench_accounting)
