@@ -72,6 +72,14 @@ std::optional<std::string> edge_sets::holder_of(model::tenant_id tenant, const i
   };
   if (!sets || sets->has_unread || std::ranges::any_of(sets->read, leaves_it_out))
     return {};
+  if (const auto changed = unknown_holders(tenant)) {
+    dataplane::packet_fields from;
+    from.tuple.source = from.tuple.destination = address;
+    auto answer = dataplane::membership::yes;
+    changed->narrow(dataplane::set_subject::source, {&from, 1}, {&answer, 1});
+    if (answer == dataplane::membership::yes)
+      return {};
+  }
   return holder_in(sets->read, {address, address.bits()});
 }
 

@@ -349,8 +349,13 @@ int subscriber_disconnect(const set_options& options, const std::string& wanted,
     complain("'" + wanted + "' is no address, and no name that holds one");
     return no_match;
   }
-  // An address stands for all that its holder has.
-  if (parse_prefix(wanted) && !facts.name.empty() && !parse_prefix(facts.name)) {
+  // An address stands for all that its holder has, unless that is the label of a whole pool.
+  const auto is_one_subscribers = [&](const api::address_holder& each) {
+    const auto prefix = parse_prefix(each.address);
+    return each.label == facts.name && prefix && prefix->length >= (prefix->address.is_v4() ? 24 : 48);
+  };
+  if (parse_prefix(wanted) && !facts.name.empty() && !parse_prefix(facts.name) &&
+      std::ranges::any_of(facts.holders, is_one_subscribers)) {
     subscriber_facts all;
     if (const auto more = members_of_subscriber(*nodes, facts.name, all); !more)
       return more.error();
