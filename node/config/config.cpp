@@ -4,6 +4,7 @@
 
 #include "dataplane/southbound/port_config.hpp"
 #include "node/config/config_store.hpp"
+#include "node/config/interface_names.hpp"
 
 #include <algorithm>
 #include <set>
@@ -100,7 +101,7 @@ std::size_t node_config::cards() const {
     named.insert(port.interface);
   if (openflow)
     named.insert(openflow->interface);
-  return static_cast<std::size_t>(std::ranges::count_if(named, [](auto each) { return each.contains(':'); }));
+  return static_cast<std::size_t>(std::ranges::count_if(named, is_driven_by_dpdk));
 }
 
 std::size_t node_config::own_ports() const {

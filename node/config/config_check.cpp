@@ -8,6 +8,7 @@
 #include "node/config/config_openflow.hpp"
 #include "node/config/config_routing.hpp"
 #include "node/config/config_store.hpp"
+#include "node/config/interface_names.hpp"
 #include "node/config/set_names.hpp"
 
 #include <algorithm>
@@ -475,7 +476,7 @@ private:
       if (written.empty() || written == "?") // none, or unreadable
         return;
       at.emplace_back("interface");
-      const auto device = written.contains(':') ? written.substr(0, written.find(',')) : written;
+      const auto device = is_driven_by_dpdk(written) ? written.substr(0, written.find(',')) : written;
       if (const auto first = spellings.emplace(device, written).first->second; first != written)
         report_.error(at, "another port has this card as " + quoted(first), "write the same for all its ports");
       if (const auto [other, fresh] = owners.emplace(std::tuple{device, outer_vlan, port.vlan}, std::move(owner));

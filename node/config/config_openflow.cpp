@@ -1,4 +1,5 @@
 #include "node/config/config_openflow.hpp"
+#include "node/config/interface_names.hpp"
 
 namespace glocal::node {
 namespace {
@@ -21,7 +22,7 @@ void check_switch_port(const openflow_config& of, const std::string& interface, 
   if (of.is_private && !interface.empty())
     report.error(here, "a private switch has only the links that 'glocal up' makes",
                  "describe a real one: 'openflow: {connect: ..., interface: ..., port: ...}'");
-  else if (!of.is_private && (interface.empty() || interface.contains(':')))
+  else if (!of.is_private && (interface.empty() || is_driven_by_dpdk(interface)))
     report.error(here, "this edge has a switch, so 'interface' has to name a port of that switch",
                  "write the port's name or number; for 'glocal up', write 'openflow: private'");
   else if (!of.is_private && (interface == of.port || interface == of.tunnel))

@@ -2,6 +2,7 @@
 
 #include "base/duration.hpp"
 #include "node/config/config_names.hpp"
+#include "node/config/interface_names.hpp"
 #include "node/config/well_known_names.hpp"
 
 #include <algorithm>
@@ -156,7 +157,7 @@ void yaml_reader::device(const value& v, std::string& out) {
 }
 
 void yaml_reader::device_or_card(const value& v, std::string& out) {
-  if (v.text.find(':') == std::string::npos)
+  if (!is_driven_by_dpdk(v.text))
     return device(v, out);
   if (v.text.starts_with("vdev:")) {
     out = v.text;

@@ -17,6 +17,7 @@
 #include "node/api/router_api.hpp"
 #include "node/api/set_api.hpp"
 #include "node/api/subscriber_api.hpp"
+#include "node/config/interface_names.hpp"
 #include "node/config/thread_sizing.hpp"
 #include "node/daemon/accounting_follower.hpp"
 #include "node/daemon/ending_watcher.hpp"
@@ -136,11 +137,11 @@ expected<descriptor, std::string> lock_edge(const std::filesystem::path& run_dir
 std::set<device_vlan> links_to_filter(const node_config& self) {
   std::set<device_vlan> out;
   const auto add = [&](const auto& port) {
-    if (!port.interface.empty() && !port.interface.contains(':'))
+    if (!port.interface.empty() && !is_driven_by_dpdk(port.interface))
       out.insert({port.interface, port.vlan});
   };
   if (self.openflow) { // the other ports are the switch's, and their frames have tags that the kernel has no device for
-    if (!self.openflow->interface.contains(':'))
+    if (!is_driven_by_dpdk(self.openflow->interface))
       out.insert({self.openflow->interface});
     return out;
   }

@@ -7,6 +7,7 @@
 #include "base/os/state_file.hpp"
 #include "dataplane/southbound/path_program.hpp"
 #include "node/config/config_names.hpp"
+#include "node/config/interface_names.hpp"
 #include "node/drivers/conntrack_gauge.hpp"
 #include "node/drivers/function_log.hpp"
 #include "node/drivers/image_driver.hpp"
@@ -31,17 +32,12 @@ constexpr std::chrono::seconds transfer_time{20};
 /// Of one that prints translations. Their rows wait for it.
 constexpr std::chrono::seconds translations_time{2};
 
-/// A device of the kernel, or one in the data plane's own words.
-std::string device_of(const std::string& interface) {
-  return interface.find(':') == std::string::npos ? "af_packet:" + interface : interface;
-}
-
 /// The devices of the node's underlay ports, but for its cards.
 std::vector<std::string> kernel_underlay_of(const cluster_config& config, const std::string& node) {
   std::vector<std::string> out;
   const auto* found = config.find_node(node);
   for (std::size_t i = 0; found != nullptr && i < found->underlay_ports().size(); ++i)
-    if (auto device = underlay_interface(config, node, i); device.find(':') == std::string::npos)
+    if (auto device = underlay_interface(config, node, i); !is_driven_by_dpdk(device))
       out.push_back(std::move(device));
   return out;
 }
@@ -91,7 +87,7 @@ dataplane::port_config arm_port(const instance_spec& spec, const started_instanc
   dataplane::port_config port;
   port.name = spec.name + (out ? ".out" : ".in");
   port.kind = out ? dataplane::port_kind::vnf_out : dataplane::port_kind::vnf_in;
-  port.device = device_of(arm.interface);
+  port.device = port_device_of(arm.interface);
   port.mac = arm.edge_mac;
   port.addresses = {{arm.edge_address, arm.prefix_length}};
   // The source of the edge's ICMPv6 errors about what leaves the VNF. From a link-local one they could not be

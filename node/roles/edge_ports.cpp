@@ -2,6 +2,7 @@
 
 #include "base/hash.hpp"
 #include "node/config/config_routing.hpp"
+#include "node/config/interface_names.hpp"
 #include "node/config/shared_attachments.hpp"
 
 #include <algorithm>
@@ -15,10 +16,6 @@ using dataplane::port_kind;
 namespace {
 
 constexpr std::string_view pci = "pci:";
-
-std::string device_of(const std::string& interface) {
-  return interface.contains(':') ? interface : "af_packet:" + interface;
-}
 
 /// Whoever may come from elsewhere, and those at home here that may have been elsewhere.
 std::vector<ip_prefix> roaming_at(const cluster_config& config, const attachment_config& here) {
@@ -58,7 +55,7 @@ void add_control_ports(edge_ports& to, const node_config& self) {
     control.id = to.first_free++;
     control.name = attachment.name + ".control";
     control.kind = port_kind::control;
-    control.device = device_of(control_interface(self, attachment));
+    control.device = port_device_of(control_interface(self, attachment));
     control.mac = dataplane::control_port_mac;
     control.tenant = attachment.tenant;
     control.mtu = attachment.mtu;
@@ -92,9 +89,9 @@ std::set<std::string> alternatives_to(const cluster_config& config, const node_c
 edge_ports edge_ports_of(const cluster_config& config, const node_config& self) {
   edge_ports out;
   if (self.openflow)
-    out.switch_link = device_of(self.openflow->interface);
+    out.switch_link = port_device_of(self.openflow->interface);
   const auto device_or_switch_port = [&](const std::string& interface) {
-    return self.openflow ? std::string{dataplane::switch_device} + interface : device_of(interface);
+    return self.openflow ? std::string{dataplane::switch_device} + interface : port_device_of(interface);
   };
   for (const auto* way : self.underlay_ports()) {
     const auto count = out.underlays.size();

@@ -1,6 +1,7 @@
 #include "node/config/plans/plan_check.hpp"
 
 #include "base/random.hpp"
+#include "node/config/interface_names.hpp"
 #include "node/config/plans/random_steps.hpp"
 
 #include <algorithm>
@@ -132,7 +133,7 @@ private:
       return wrong(kind_,
                    interface + " is a port of the OpenFlow switch of " + quoted(node.name) + ", not of its kernel",
                    "disturb it with the switch's own commands");
-    return !interface.contains(':') ||
+    return !is_driven_by_dpdk(interface) ||
            wrong(kind_, "DPDK drives " + interface + " of " + quoted(node.name) + ", so the kernel can't disturb it",
                  "disturb the port of the switch that it is plugged into");
   }
