@@ -1,6 +1,29 @@
 #include "dataplane/wire/checksum.hpp"
 
+#include <cstring>
+
 namespace glocal::dataplane {
+namespace {
+
+using four_lanes [[gnu::vector_size(32)]] = std::uint64_t;
+constexpr std::size_t vector_step_bytes = 2 * sizeof(four_lanes);
+
+/// Of the 32-bit words as they stand in memory. REQUIRES: a multiple of vector_step_bytes, and less than 16 GiB.
+__attribute__((target("avx2"))) std::uint64_t sum_by_avx2(byte_view data) noexcept {
+  // Lanes of two words: `pairs` overflows, but less `uppers` in their place it is the sum of the lower words.
+  four_lanes pairs{}, uppers{};
+  for (const auto *at = data.data(), *end = at + data.size(); at != end; at += vector_step_bytes) {
+    four_lanes one, other;
+    std::memcpy(&one, at, sizeof one);
+    std::memcpy(&other, at + sizeof one, sizeof other);
+    pairs += one + other;
+    uppers += (one >> 32) + (other >> 32);
+  }
+  const auto sums = pairs - (uppers << 32) + uppers;
+  return sums[0] + sums[1] + sums[2] + sums[3];
+}
+
+} // namespace
 
 std::uint64_t checksum_add(byte_view data, std::uint64_t sum) noexcept {
   const auto* at = data.data();
@@ -8,6 +31,12 @@ std::uint64_t checksum_add(byte_view data, std::uint64_t sum) noexcept {
   if (left >= 64) {
     // Whole packets, as they stand in memory: the sum of swapped words is the swapped sum (RFC 1071 section 2).
     __extension__ unsigned __int128 even = 0, odd = 0;
+    if (__builtin_cpu_supports("avx2")) {
+      const auto bytes = left - left % vector_step_bytes;
+      even = sum_by_avx2({at, bytes});
+      at += bytes;
+      left -= bytes;
+    }
     for (; left >= 16; left -= 16, at += 16) {
       even += load_native<std::uint64_t>(at);
       odd += load_native<std::uint64_t>(at + 8);
@@ -31,7 +60,9 @@ std::uint64_t checksum_add(byte_view data, std::uint64_t sum) noexcept {
 }
 
 std::uint16_t checksum_fold(std::uint64_t sum) noexcept {
-  while (sum >> 16 != 0)
+  // Always as many steps as the greatest sum needs: how many this one does, the processor can't predict.
+  sum = (sum & 0xffff'ffff) + (sum >> 32);
+  for (int step = 0; step < 3; ++step)
     sum = (sum & 0xffff) + (sum >> 16);
   return static_cast<std::uint16_t>(~sum);
 }

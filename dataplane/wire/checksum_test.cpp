@@ -19,6 +19,27 @@ TEST_CASE("an odd last byte counts as if a zero followed") {
   CHECK(internet_checksum({}) == 0xffff);
 }
 
+TEST_CASE("messages of any length and alignment have the sum of their words, also where all of them carry") {
+  INFO("replay with --rng-seed " << Catch::rngSeed());
+  std::mt19937_64 random{Catch::rngSeed()};
+  const bool is_all_ones = GENERATE(false, true);
+  bytes data(70'000);
+  for (auto& byte : data)
+    byte = static_cast<std::byte>(is_all_ones ? 0xff : random());
+  for (std::size_t size = 1; size < 66'000; size += size < 300 ? 1 : size / 3) {
+    const auto message = byte_view{data}.subspan(random() % 64, size);
+    std::uint64_t sum = 0;
+    for (std::size_t i = 0; i < size; ++i)
+      sum += std::to_integer<std::uint64_t>(message[i]) << (i % 2 == 0 ? 8 : 0);
+    REQUIRE(internet_checksum(message) == checksum_fold(sum));
+  }
+}
+
+TEST_CASE("every carry of a sum is folded in") {
+  for (const std::uint64_t sum : {0x1'0000UL, 0x1'ffffUL, 0x1'ffff'ffffUL, 0xffff'ffff'0001'0000UL, ~0UL - 1, ~0UL})
+    CHECK(0xffffU - checksum_fold(sum) == (sum - 1) % 0xffff + 1);
+}
+
 TEST_CASE("a header taken off a wire checks out, and not with a bit changed") {
   auto header = from_hex("4500 0073 0000 4000 4011 b861 c0a8 0001 c0a8 00c7");
   CHECK(internet_checksum(header) == 0);
