@@ -19,7 +19,7 @@ void finish_outer_ip(std::byte* ip, const tunnel& through, std::size_t ip_bytes,
   if (through.local.is_v4()) {
     store_u8(ip + 1, inner.traffic_class);
     store_be16(ip + 2, static_cast<std::uint16_t>(ip_bytes));
-    store_u8(ip + 8, inner.ttl);
+    store_u8(ip + 8, static_cast<std::uint8_t>(inner.ttl));
     if (through.offloads_checksum)
       return;
     // Not from the header: to read back what was just written in other widths waits until its line has come.
@@ -28,7 +28,7 @@ void finish_outer_ip(std::byte* ip, const tunnel& through, std::size_t ip_bytes,
   } else {
     store_be32(ip, 0x60000000u | std::uint32_t{inner.traffic_class} << 20);
     store_be16(ip + 4, static_cast<std::uint16_t>(ip_bytes - ipv6_header_bytes));
-    store_u8(ip + 7, inner.ttl);
+    store_u8(ip + 7, static_cast<std::uint8_t>(inner.ttl));
   }
 }
 

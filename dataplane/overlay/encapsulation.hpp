@@ -117,11 +117,13 @@ struct tunnel {
                                  const mac_address& next_hop, const mac_address& own_mac, port_id out_port,
                                  std::uint16_t mtu) noexcept;
 
-/// What encapsulation asks of the packet it carries.
+/// What encapsulation asks of the packet it carries. Its fields are so wide that it has no padding: GCC clears that
+/// on the stack and reads it back, which stalls the processor.
 struct inner_packet {
-  std::uint16_t l3_offset = 0;
+  std::uint32_t l3_offset = 0;
   packet_kind kind = packet_kind::ipv4;
-  std::uint8_t traffic_class = 0, ttl = 0;
+  std::uint8_t traffic_class = 0;
+  std::uint16_t ttl = 0;
   std::uint32_t ip_total_length = 0;
   /// The same for all packets of a flow: by it the underlay spreads flows.
   std::uint32_t flow_hash = 0;

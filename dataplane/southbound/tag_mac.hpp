@@ -5,6 +5,7 @@
 //
 // All arms use the same addresses, as each is a link of its own. Threading: pure functions.
 
+#include "base/bytes.hpp"
 #include "dataplane/southbound/path_program.hpp"
 
 namespace glocal::dataplane {
@@ -12,15 +13,19 @@ namespace glocal::dataplane {
 enum class arm_end : std::uint8_t { function, edge };
 
 /// Locally administered. REQUIRES: tag <= max_nat_tag.
-[[nodiscard]] constexpr mac_address mac_of_tag(arm_end end, std::uint16_t tag) noexcept {
+[[nodiscard]] inline mac_address mac_of_tag(arm_end end, std::uint16_t tag) noexcept {
   if (end == arm_end::function && tag > max_path_vlan)
     tag = 0;
-  return {{0x02, 0x67, 0x70, static_cast<std::uint8_t>(tag >> 8), static_cast<std::uint8_t>(end),
-           static_cast<std::uint8_t>(tag)}};
+  // In the two words that it is read as: to read what was just written in smaller parts stalls the processor.
+  mac_address out;
+  auto* octets = reinterpret_cast<std::byte*>(out.octets.data());
+  store_be32(octets, 0x0267'7000U | tag >> 8);
+  store_be16(octets + 4, static_cast<std::uint16_t>(static_cast<unsigned>(end) << 8 | (tag & 0xffU)));
+  return out;
 }
 
 /// Of a frame that the edge sends to the function with this tag, or none. @param own the address of its arm.
-[[nodiscard]] constexpr mac_address source_for_tag(std::uint16_t tag, const mac_address& own) noexcept {
+[[nodiscard]] inline mac_address source_for_tag(std::uint16_t tag, const mac_address& own) noexcept {
   return tag > max_path_vlan ? mac_of_tag(arm_end::edge, tag) : own;
 }
 

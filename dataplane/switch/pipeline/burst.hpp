@@ -70,8 +70,14 @@ auto with_ip_of(const fast_packet& in, const auto& use) noexcept {
 template <class Ip>
 [[nodiscard]] five_tuple tuple_of(Ip ip) noexcept {
   five_tuple out;
-  out.source = ip.source_address();
-  out.destination = ip.destination_address();
+  if constexpr (Ip::kind == packet_kind::ipv4) {
+    // In place: to copy an address that was just built of parts waits until all earlier writes are in the cache.
+    store_be32(reinterpret_cast<std::byte*>(out.source.octets.data()), ip.source());
+    store_be32(reinterpret_cast<std::byte*>(out.destination.octets.data()), ip.destination());
+  } else {
+    out.source = ip.source_address();
+    out.destination = ip.destination_address();
+  }
   out.protocol = ip.protocol();
   out.source_port = load_be16(ip.ports());
   out.destination_port = ip.destination_port();

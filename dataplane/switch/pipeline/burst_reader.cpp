@@ -197,18 +197,26 @@ bool burst_reader::read_rewritten(const packet& frame, const port_config& arm, f
   const std::uint8_t tag_bytes = vlan != 0 ? vlan_tag_bytes : 0;
   const auto untagged = frame.view().subspan(tag_bytes);
   const auto read = [&](auto ip) {
-    const auto tuple = tuple_of(ip);
-    const auto [by, tag] = vlan == 0                              ? rewriters_.exit_of(arm, frame.data, &tuple)
-                           : is_addressed_to(frame.data, arm.mac) ? rewriter_arms::tagged_exit{&arm, vlan}
-                                                                  : rewriter_arms::tagged_exit{};
+    const auto* by = vlan == 0 || is_addressed_to(frame.data, arm.mac) ? &arm : nullptr;
+    auto tag = vlan != 0 ? vlan : rewriter_arms::tag_in_mac(arm, frame.data);
+    if (tag == 0) {
+      const auto tuple = tuple_of(ip);
+      const auto exit = rewriters_.exit_of(arm, frame.data, &tuple);
+      by = exit.arm;
+      tag = exit.tag;
+    }
     if (by == nullptr || !is_for_others(ip, tables_.ports(), by->id))
       return false;
-    out = {.frame = &frame,
-           .where = tables_.place_at(*by, tag),
-           .kind = ip.kind,
-           .tag_bytes = tag_bytes,
-           .rewriter_arm = by->id};
-    return out.where.is_path();
+    // Field by field, as in read_inner(): a whole one is built on the stack, and its copy waits for that.
+    const auto where = tables_.place_at(*by, tag);
+    out.frame = &frame;
+    out.where = where;
+    out.outer_bytes = out.inner_bytes = 0;
+    out.outer_ttl = 0;
+    out.kind = ip.kind;
+    out.tag_bytes = tag_bytes;
+    out.rewriter_arm = by->id;
+    return where.is_path();
   };
   return is_simple(untagged) ? read(simple_packet{untagged.data()})
                              : is_simple_v6(untagged) && read(simple_packet_v6{untagged.data()});
@@ -250,6 +258,10 @@ void burst_reader::match(burst& packets) noexcept {
     packets.has_misses = flows_.find_all(packets.keys, packets.count, packets.entries) > 0;
   else if (packets.has_misses)
     std::fill_n(packets.entries.begin(), packets.count, flow_table::entry{});
+  for (auto left = packets.other_bits; left != 0; left &= left - 1)
+    if (const auto i = static_cast<std::size_t>(std::countr_zero(left));
+        packets.others[i].rewriter_arm != no_port && packets.entries[i])
+      rewriters_.prefetch(packets.entries[i].flow);
   // IPv6 from hosts is parsed for the classifier.
   for (auto left = packets.has_misses ? packets.other_bits : 0; left != 0; left &= left - 1) {
     const auto i = static_cast<std::size_t>(std::countr_zero(left));

@@ -128,8 +128,9 @@ template <class Ip, class Send>
   const forwarding_query query{where, path != nullptr ? &path->program : nullptr, step,
                                flow.routes[static_cast<std::size_t>(step.way)]};
   // Before it is sent, which may give its buffer away. To note a packet twice does no harm.
-  if (rewriter_arms::is_to_note(rewriter_arm, query))
-    rewriters_.note(rewriter_arm, entry.flow, query, tuple_of(ip), tcp_flags);
+  if (rewriter_arms::is_to_note(rewriter_arm, query) &&
+      rewriters_.note_role(rewriter_arm, entry.flow, query, ip.protocol(), tcp_flags))
+    rewriters_.note_client(query, tuple_of(ip));
   if (bypass::concerns(query) && bypass::is_plain(ip.protocol(), tcp_flags)) {
     if (!send_or_skip(ip, frame, entry.flow, query, send))
       return false;

@@ -1,6 +1,5 @@
 #include "dataplane/switch/pipeline/rewriter_arms.hpp"
 
-#include "dataplane/southbound/tag_mac.hpp"
 #include "dataplane/wire/build.hpp"
 
 #include <algorithm>
@@ -24,7 +23,7 @@ rewriter_arms::rewriter_arms(switch_context& context, const forwarding_tables& t
 
 rewriter_arms::tagged_exit rewriter_arms::exit_of(const port_config& arm, const std::byte* frame,
                                                   const five_tuple* tuple, bool is_icmp_error) const noexcept {
-  if (const auto tag = tag_of_mac(arm_end::edge, destination_mac(frame)); arm.tags_in_macs && tag != 0)
+  if (const auto tag = tag_in_mac(arm, frame); tag != 0)
     return {&arm, tag};
   if (!is_addressed_to(frame, arm.mac) || tuple == nullptr)
     return {};
@@ -115,28 +114,31 @@ const path_hop* rewriter_arms::tagged_hop_at(std::uint32_t slot, port_id arm) co
   return nullptr;
 }
 
-void rewriter_arms::note(port_id came_by, std::uint32_t flow, const forwarding_query& query, const five_tuple& tuple,
-                         std::uint8_t tcp_flags) noexcept {
+bool rewriter_arms::note_role(port_id came_by, std::uint32_t flow, const forwarding_query& query, std::uint8_t protocol,
+                              std::uint8_t tcp_flags) noexcept {
   auto& identity = flows_.table().about(flow);
   if (came_by != no_port && identity.role != tuple_role::original) {
-    tell_of_translation(came_by, identity, tcp_flags);
+    tell_of_translation(came_by, identity, protocol, tcp_flags);
     flows_.table().review_load(flow);
   }
   const auto* hop = query.hop();
   if (hop == nullptr || hop->vlan == 0)
-    return;
+    return false;
   if (identity.role == tuple_role::unseen)
     identity.role = tuple_role::original;
-  if (tuple.protocol == ip_protocol::tcp)
-    for (const auto arm : {hop->in_arm, hop->out_arm})
-      recent_.note(arm, tuple, query.path->id);
+  return protocol == ip_protocol::tcp;
+}
+
+void rewriter_arms::note_client(const forwarding_query& query, const five_tuple& tuple) noexcept {
+  for (const auto arm : {query.hop()->in_arm, query.hop()->out_arm})
+    recent_.note(arm, tuple, query.path->id);
 }
 
 /// Where there is no room to tell, the flow's next packet tries again.
-void rewriter_arms::tell_of_translation(port_id arm, flow_identity& identity, std::uint8_t tcp_flags) noexcept {
+void rewriter_arms::tell_of_translation(port_id arm, flow_identity& identity, std::uint8_t protocol,
+                                        std::uint8_t tcp_flags) noexcept {
   const auto tick = static_cast<std::uint8_t>(context_.now_ns >> translation_tick_shift);
   const auto silence = static_cast<std::uint8_t>(tick - std::exchange(identity.left_at_tick, tick));
-  const auto protocol = identity.forward.protocol;
   const bool may_be_another =
       may_begin_connection(protocol, tcp_flags) && (protocol == ip_protocol::tcp || silence > 1);
   if (identity.role == tuple_role::translated && !may_be_another)

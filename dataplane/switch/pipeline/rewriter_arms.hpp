@@ -9,9 +9,13 @@
 // The agent is told of each tuple that such a function makes (flow_translated).
 // Threading: one thread, the lcore. Only the constructor allocates.
 
+#include "base/prefetch.hpp"
+#include "dataplane/southbound/tag_mac.hpp"
 #include "dataplane/switch/pipeline/flow_cache.hpp"
 #include "dataplane/switch/pipeline/resolve.hpp"
 #include "dataplane/switch/tables/recent_paths.hpp"
+
+#include <cstring>
 
 namespace glocal::dataplane {
 
@@ -26,6 +30,12 @@ public:
     std::uint16_t tag = 0;
   };
 
+  /// The tag that the frame's destination stands for at this arm, or 0.
+  [[nodiscard]] static std::uint16_t tag_in_mac(const port_config& arm, const std::byte* frame) noexcept {
+    mac_address destination;
+    std::memcpy(destination.octets.data(), frame, destination.octets.size()); // destination_mac() would be a call
+    return arm.tags_in_macs ? tag_of_mac(arm_end::edge, destination) : std::uint16_t{0};
+  }
   /// Of a packet that came by `arm` without a VLAN. @param tuple nullptr for a fragment. REQUIRES: arm.rewrites.
   [[nodiscard]] tagged_exit exit_of(const port_config& arm, const std::byte* frame, const five_tuple* tuple,
                                     bool is_icmp_error = false) const noexcept;
@@ -44,10 +54,20 @@ public:
     const auto* hop = query.hop();
     return came_by != no_port || (hop != nullptr && hop->vlan != 0);
   }
+  /// Of what note() reads and writes for each packet.
+  void prefetch(std::uint32_t flow) const noexcept { prefetch_line(&flows_.table().about(flow).role); }
   /// A packet of this flow takes the step of `query`. REQUIRES: is_to_note().
   void note(port_id came_by, std::uint32_t flow, const forwarding_query& query, const five_tuple& tuple,
-            std::uint8_t tcp_flags) noexcept;
-  /// Both, on the slow path.
+            std::uint8_t tcp_flags) noexcept {
+    if (note_role(came_by, flow, query, tuple.protocol, tcp_flags))
+      note_client(query, tuple);
+  }
+  /// Its two parts, for the fast path, where few packets need their tuple. The first says whether the second is due:
+  /// the packet is a TCP client's, and enters a function that rewrites.
+  [[nodiscard]] bool note_role(port_id came_by, std::uint32_t flow, const forwarding_query& query,
+                               std::uint8_t protocol, std::uint8_t tcp_flags) noexcept;
+  void note_client(const forwarding_query& query, const five_tuple& tuple) noexcept;
+  /// is_to_note() and note(), on the slow path.
   void note(const arrival& in, std::uint32_t flow, const forwarding_query& query) noexcept {
     const auto* port = in.parsed.vlan != 0 ? tables_.ports().find(in.frame.in_port) : nullptr;
     const auto came_by = port != nullptr && port->rewrites ? port->id : no_port;
@@ -71,7 +91,8 @@ private:
   [[nodiscard]] crossing crossing_among_tenants(const port_config& arm, const five_tuple& tuple) const noexcept;
   [[nodiscard]] tagged_exit exit_by(crossing found) const noexcept;
   [[nodiscard]] const path_hop* tagged_hop_at(std::uint32_t slot, port_id arm) const noexcept;
-  void tell_of_translation(port_id arm, flow_identity& identity, std::uint8_t tcp_flags) noexcept;
+  void tell_of_translation(port_id arm, flow_identity& identity, std::uint8_t protocol,
+                           std::uint8_t tcp_flags) noexcept;
 
   switch_context& context_;
   const forwarding_tables& tables_;
