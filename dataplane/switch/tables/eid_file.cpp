@@ -7,6 +7,7 @@
 #include "dataplane/southbound/eid_editor.hpp"
 #include "dataplane/southbound/stored_address.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <istream>
 #include <ostream>
@@ -20,6 +21,8 @@ constexpr std::array<char, 8> eid_file_magic{'g', 'l', 'o', 'c', 'a', 'l', 'E', 
     partial_eid_file_magic{'g', 'l', 'o', 'c', 'a', 'l', 'P', '1'};
 /// After a write the thread rests so many times as long.
 constexpr int rest_per_write = 49;
+/// And at least so long. A small table is written so soon that each change would have a file of its own.
+constexpr std::chrono::steady_clock::duration shortest_rest = std::chrono::milliseconds{100};
 
 struct stored_route {
   std::uint32_t tenant;
@@ -198,7 +201,8 @@ void eid_file::write_as_needed(const std::stop_token& stop) {
     const auto took = std::chrono::steady_clock::now() - began;
     tables.reset();
     lock.lock();
-    while_idle([&] { news_.wait_for(lock, stop, took * rest_per_write, [] { return false; }); });
+    while_idle(
+        [&] { news_.wait_for(lock, stop, std::max(took * rest_per_write, shortest_rest), [] { return false; }); });
   }
 }
 
