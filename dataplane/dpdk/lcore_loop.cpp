@@ -160,17 +160,11 @@ std::size_t lcore_loop::read_ethdev(const rx_queue& from, received_packets<rx_bu
   return count;
 }
 
-/// A long frame that does not fit begins the next burst: one that is cut by a burst's end stays two frames for good.
 std::size_t lcore_loop::read_socket(const rx_queue& from, received_packets<rx_burst_packets>& into) noexcept {
-  std::size_t count = 0;
-  for (packet frame; count < rx_burst_packets && from.socket->receive(frame, sink_, channel_.mutable_counters());
-       ++count) {
+  return from.socket->receive_burst(rx_burst_packets, sink_, channel_.mutable_counters(), [&](packet& frame) {
     frame.in_port = ports_.native_of(from.id);
     into.add(frame);
-    if (count + 1 + from.socket->packets_of_next() > rx_burst_packets)
-      return count + 1;
-  }
-  return count;
+  });
 }
 
 bool lcore_loop::receive(rx_queue& from) noexcept {

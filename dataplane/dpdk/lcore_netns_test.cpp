@@ -298,6 +298,26 @@ TEST_CASE("the wire behind merged frames has the same bytes as without merging")
   shell("ip link del edge12");
 }
 
+TEST_CASE("a merged frame that does not fit the rest of a burst begins the next one") {
+  make_veth("edge13", "host13");
+  shell("ip addr flush dev host13");
+  const auto edge = packet_socket::open("edge13").value(), host = packet_socket::open("host13").value();
+  const auto drops = std::make_unique<counters>();
+  for (const std::size_t segments : {40, 10, 40}) {
+    const packet_burst burst{run_of(packet_builder{}.tcp(1, 2), segments * 1000, 1000)};
+    REQUIRE(host->send(burst.view(), {}, merging::tcp, *drops) == segments);
+  }
+  one_buffer buffers;
+  for (std::size_t packets = 0; packets < 90;) {
+    pollfd waiting{edge->number(), POLLIN, 0};
+    REQUIRE(::poll(&waiting, 1, 5000) == 1);
+    packets += edge->receive_burst(64, buffers, *drops, [](const packet&) {});
+    CHECK((packets == 40 || packets == 50 || packets == 90));
+  }
+  CHECK(edge->take_finished() == 3);
+  shell("ip link del edge13");
+}
+
 TEST_CASE("long frames are cut in their turn, count as one, and are counted when there is no room for them",
           "[udp_segmentation]") {
   if (utsname kernel{}; uname(&kernel) == 0 && strverscmp(kernel.release, "6.2") < 0) {

@@ -69,6 +69,18 @@ public:
 
   /// The next frame as it would have been on a wire, in a buffer of `buffers`. False: none waits, or no buffer is free.
   [[nodiscard]] bool receive(packet& out, tx_sink& buffers, counters& drops) noexcept;
+  /// Gives `take` up to `most` packets of receive(), and returns how many. A long frame that does not fit behind others
+  /// begins the next burst: one that is cut by a burst's end stays two frames for good.
+  [[nodiscard]] std::size_t receive_burst(std::size_t most, tx_sink& buffers, counters& drops,
+                                          const auto& take) noexcept {
+    std::size_t count = 0;
+    for (packet frame; count < most && receive(frame, buffers, drops);) {
+      take(frame);
+      if (++count + packets_of_next() > most)
+        break;
+    }
+    return count;
+  }
   /// About how many packets receive() will make of the next frame; 0 if none waits, or it has begun with it.
   [[nodiscard]] std::size_t packets_of_next() const noexcept;
   /// Copies. @return how many from the front are done with: sent, or refused by the interface and counted.
