@@ -74,7 +74,7 @@ std::optional<std::string> edge_sets::holder_of(model::tenant_id tenant, const i
     return {};
   if (const auto changed = unknown_holders(tenant)) {
     dataplane::packet_fields from;
-    from.tuple.source = from.tuple.destination = address;
+    from.source = from.destination = address;
     auto answer = dataplane::membership::yes;
     changed->narrow(dataplane::set_subject::source, {&from, 1}, {&answer, 1});
     if (answer == dataplane::membership::yes)
