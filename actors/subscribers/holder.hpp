@@ -78,7 +78,7 @@ struct holder {
   /// The sets are yet to be made so. The other members say what else is left to do, and are empty afterwards.
   bool is_pending = false;
   std::vector<std::string> left_sets{}, former_labels{};
-  /// It is a session that follows none of its name, so any other label in the sets names a former holder.
+  /// It is a session that follows none of its name, so a label in the sets may name a former holder.
   bool is_first = false;
   /// By the node's clock: flows that began before are a former holder's.
   unix_ms arrived = 0;

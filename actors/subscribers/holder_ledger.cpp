@@ -24,12 +24,20 @@ std::set<std::string> former_holders(const holder& now, const std::map<std::stri
   std::set<std::string> out;
   for (const auto& each : now.former_labels)
     out.insert(names.fold(each));
-  // A command may have labelled the address of a running session. That label outlasts a redial; a record's does not.
-  if (now.is_pending && !now.held.is_lease() && !now.held.label.empty())
-    for (const auto& [set, label] : labels)
-      if (!label.empty() && !names.same(label, now.held.label) &&
-          (now.is_first || (now.held.is_open() && source_of_claims(set) == members::claim_source::record)))
-        out.insert(names.fold(label));
+  if (!now.is_pending || now.held.is_lease() || now.held.label.empty())
+    return out;
+  // Other labels beside a subscriber's name, such as the case number of a watch list, belong to the address.
+  const auto own = names.fold(now.held.label);
+  std::vector<std::string> named;
+  for (const auto& label : labels | std::views::values)
+    if (!label.empty())
+      named.push_back(names.fold(label));
+  if (now.is_first && !named.empty() &&
+      std::ranges::none_of(named, [&](const auto& each) { return each == own || out.contains(each); }))
+    out.insert(named.front());
+  for (const auto& [set, label] : labels)
+    if (now.held.is_open() && source_of_claims(set) == members::claim_source::record && names.fold(label) != own)
+      out.insert(names.fold(label));
   return out;
 }
 
