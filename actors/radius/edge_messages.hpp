@@ -1,10 +1,13 @@
 #pragma once
-// What a node that takes accounting asks the edges (edge_link.hpp, node/daemon/accounting_follower.hpp). Each body is
-// the JSON of one of these structs.
+// What a node that takes accounting asks the edges (edge_link.hpp, node/daemon/accounting_follower.hpp). On the wire
+// they are those of schema/accounting.capnp.
 
-#include "actors/sets/declared_row.hpp"
 #include "actors/sets/set_head.hpp"
+#include "base/net.hpp"
 #include "runtime/actor/message.hpp"
+
+#include <chrono>
+#include <map>
 
 namespace glocal::actors::radius {
 
@@ -42,18 +45,13 @@ struct edge_reply {
   std::uint64_t holders = 0;
 };
 
-template <class Body>
-[[nodiscard]] runtime::wire_message message_of(const Body& body) {
-  constexpr std::size_t word_bytes = 8;
-  auto text = fields::to_json(body);
-  text.resize((text.size() + word_bytes - 1) / word_bytes * word_bytes, ' ');
-  return runtime::make_message(Body::kind, text);
-}
+[[nodiscard]] runtime::wire_message message_of(const awaited_changes& body);
+[[nodiscard]] runtime::wire_message message_of(const holder_news& body);
+[[nodiscard]] runtime::wire_message message_of(const edge_reply& body);
 
-/// Nothing if it is of another kind, or malformed.
-template <class Body>
-[[nodiscard]] std::optional<Body> body_in(const runtime::wire_message& message) {
-  return message.kind == Body::kind ? row_in<Body>(message.text()) : std::nullopt;
-}
+// Each gives nothing for a message that is of another kind, or malformed.
+[[nodiscard]] std::optional<awaited_changes> changes_in(const runtime::wire_message& message);
+[[nodiscard]] std::optional<holder_news> news_in(const runtime::wire_message& message);
+[[nodiscard]] std::optional<edge_reply> reply_in(const runtime::wire_message& message);
 
 } // namespace glocal::actors::radius

@@ -70,12 +70,12 @@ caf::behavior accounting_follower::make_behavior() {
 
 caf::result<runtime::wire_message> accounting_follower::answer(const std::string& from,
                                                                const runtime::wire_message& asked) {
-  if (const auto news = accounting::body_in<accounting::holder_news>(asked)) {
+  if (const auto news = accounting::news_in(asked)) {
     const auto count = holders_.take(from, *news, clock().now());
     hold();
     return accounting::message_of(accounting::edge_reply{.holders = count});
   }
-  auto changes = accounting::body_in<accounting::awaited_changes>(asked);
+  auto changes = accounting::changes_in(asked);
   if (!changes)
     return make_error(runtime::transport_errc::malformed);
   auto promise = make_response_promise<runtime::wire_message>();
