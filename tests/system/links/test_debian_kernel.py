@@ -1,5 +1,5 @@
-"""The kernel offload on Debian's own kernel, in an emulated machine (scripts/guest). It is older than many that developers run: its
-verifier is stricter, and it can't take a tunnel's headers off a whole frame."""
+"""The kernel offload and merged frames on Debian's own kernel, in an emulated machine (scripts/guest). It is older than many that
+developers run: its verifier is stricter, it can't take a tunnel's headers off a whole frame, and it refuses merged datagrams."""
 
 import subprocess
 
@@ -21,6 +21,10 @@ def run_in_guest(*command):
 
 def test_the_offloads_own_tests_pass():
     run_in_guest(TOOLS.parent / "dataplane" / "dpdk" / "offload_netns_test", "[kernel]")
+
+
+def test_an_lcore_merges_what_the_kernel_takes_and_sends_the_rest_singly():
+    run_in_guest(TOOLS.parent / "dataplane" / "dpdk" / "dpdk_netns_test", "*merged frame*")
 
 
 def test_functions_get_merged_frames():

@@ -1,5 +1,5 @@
-"""Where the kernel offload runs, a function that is the kernel alone gets frames of more than the MTU, whatever links and kernel
-bring them. test_debian_kernel.py runs this on Debian's kernel.
+"""A function that is the kernel alone gets frames of more than the MTU, whatever links and kernel bring them, and whether the kernel
+offload or an lcore does. test_debian_kernel.py runs this on Debian's kernel.
 
     subscriber ── west ═══ east ── web          a firewall is at each edge, and a function with a program at east
 """
@@ -73,13 +73,13 @@ def start_on_cards(machines, offload="auto"):
         machines.start_node(edge, edge)
 
 
-@pytest.fixture(scope="module", params=["cards", "lab"])
+@pytest.fixture(scope="module", params=["cards", "lab", "lcores"])
 def lab(request):
     with Machines() if request.param == "cards" else Lab() as lab:
         if request.param == "cards":
             start_on_cards(lab)
         else:
-            lab.up(cluster_file(), timeout_s=300)
+            lab.up(cluster_file("off" if request.param == "lcores" else "auto"), timeout_s=300)
         (WebServer(lab).root / "long.bin").write_bytes(BODY)
         eventually(lambda: fetches(lab["subscriber"], GOOD, 10), "a page is fetched", 300)
         eventually(lambda: fetches(lab["subscriber"], GOOD, 10) and counted_by(lab, "west-fw")[0], "the chain is in force", 300)
