@@ -167,8 +167,9 @@ def test_who_had_a_port_is_known_across_holders_changes_a_restart_and_a_restore(
     kept = lab.outside.accept("kept", (SERVER, 7003))
 
     grown = {"subscribers": ["10.1.0.0/25", "10.1.0.128/25"], "pool": ["198.51.100.0/31", "198.51.100.128/25"]}
+    of_ben = mapped(lab, (BOB, OPEN + 3))
     assert change_pool(lab, **grown).returncode == 0
-    assert mapped(lab, (OUTSIDER, OPEN))[0] == "198.51.100.0" and mapped(lab, (BOB, OPEN + 2)) == public
+    assert mapped(lab, (OUTSIDER, OPEN))[0] == "198.51.100.0" and mapped(lab, (BOB, OPEN + 3)) == of_ben
     eventually(lambda: lab["upstream"].sh("ip route show 198.51.100.128/25").count("nexthop") == 2, "both borders announce it")
     with_ben = now()
 
