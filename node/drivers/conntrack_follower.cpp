@@ -4,6 +4,7 @@
 
 #include <libmnl/libmnl.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstring>
@@ -21,6 +22,8 @@ namespace {
 
 /// The kernel puts no more into one datagram of a dump.
 constexpr std::size_t conntrack_datagram_bytes = std::size_t{32} << 10;
+/// An event has under 1 KiB.
+constexpr std::size_t conntrack_event_bytes = 4096;
 /// Of one read, and so of those that wait for the end of a dump: 6 MB, and five times what the largest socket holds.
 constexpr std::size_t most_received_events = 65'536;
 
@@ -124,12 +127,23 @@ expected<void, std::string> conntrack_follower::read(conntrack_listener& listene
 }
 
 void conntrack_follower::receive_events() {
-  for (auto tries = received_.size(); tries < most_received_events; ++tries) {
-    const auto size = ::recv(events_.get(), buffer_.data(), buffer_.size(), 0);
-    if (size < 0)
+  constexpr std::size_t at_once = conntrack_datagram_bytes / conntrack_event_bytes;
+  std::array<iovec, at_once> places{};
+  std::array<mmsghdr, at_once> messages{};
+  for (std::size_t i = 0; i < at_once; ++i) {
+    places[i] = {buffer_.data() + (i * conntrack_event_bytes), conntrack_event_bytes};
+    messages[i].msg_hdr.msg_iov = &places[i];
+    messages[i].msg_hdr.msg_iovlen = 1;
+  }
+  for (auto tries = received_.size(); tries < most_received_events; tries += at_once) {
+    const auto count =
+        static_cast<std::size_t>(std::max(::recvmmsg(events_.get(), messages.data(), at_once, 0, nullptr), 0));
+    for (std::size_t i = 0; i < count; ++i)
+      if (const auto event =
+              read_conntrack_event(std::span{buffer_}.subspan(i * conntrack_event_bytes, messages[i].msg_len)))
+        received_.push_back(*event);
+    if (count < at_once)
       return;
-    if (const auto event = read_conntrack_event(std::span{buffer_}.first(static_cast<std::size_t>(size))))
-      received_.push_back(*event);
   }
 }
 

@@ -62,7 +62,9 @@ frame_cutter::run_length frame_cutter::measure(byte_view chunk) const noexcept {
 bool frame_cutter::take(byte_view& chunk, std::size_t size) {
   if (partial_.size() < size) {
     const auto count = std::min(size - partial_.size(), chunk.size());
-    partial_.insert(partial_.end(), chunk.begin(), chunk.begin() + static_cast<std::ptrdiff_t>(count));
+    // Not insert(), which copies byte by byte when the vector has to grow (GCC 16).
+    partial_.resize(partial_.size() + count);
+    std::copy_n(chunk.data(), count, partial_.data() + partial_.size() - count);
     chunk = chunk.subspan(count);
   }
   return partial_.size() >= size;
