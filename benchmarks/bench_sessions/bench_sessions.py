@@ -4,6 +4,7 @@ Short connections go in turns through a strict firewall with sessions and throug
 and one busy UDP flow cross that firewall and the example CGNAT at one edge. The edge is killed and cut off, and when it is back,
 the instances at the other edge are drained."""
 
+import math
 import statistics
 import time
 
@@ -31,7 +32,7 @@ def new_connections(lab: Lab, report: Report) -> None:
                   f"{statistics.median(ours):.0f}, {statistics.median(theirs):.0f}; ratio {ratio:.2f}")
 
 
-def changes(lab: Lab, report: Report, count: int) -> None:
+def changes(lab: Lab, report: Report, count: int, only_loss: bool) -> None:
     holders = []
     for port, first in enumerate(range(0, count, PER_PROCESS), FIRST_HELD):
         lab["web"].start_program("crowd", "serve", GOOD, port).expect("listening")
@@ -51,7 +52,7 @@ def changes(lab: Lab, report: Report, count: int) -> None:
     def has_left_dc1() -> bool:
         time.sleep(1)  # asking takes the processors that are measured
         paths = lab.glocal.json("chain", "ls")["paths"]
-        return not any({"fw-1", "cgnat-1"} & set(row["instances"]) for row in paths if row["service"] == "held")
+        return not any({"fw-1", "cgnat-1"} & set(row["instances"]) for row in paths if row["service"].startswith("held"))
 
     report.check((found := alive()) == count, "the connections are open", found)
     for name in ("fw", "cgnat"):
@@ -62,6 +63,8 @@ def changes(lab: Lab, report: Report, count: int) -> None:
         eventually(has_left_dc1, "the heirs have the paths", 120)
         report.figure(f"a datacentre with {count} connections is lost: the longest pause (aim: 1 s)", f"{pulse_since()[1]:.2f} s")
         report.check((found := alive()) == count, "all connections go on", found)
+    if only_loss:
+        return
     await_health(lab, timeout_s=120)
     time.sleep(10)  # its instances forget the paths that have left
     pulse_since()
@@ -74,7 +77,7 @@ def changes(lab: Lab, report: Report, count: int) -> None:
     report.check((found := alive()) == count, "all connections go on", found)
 
 
-def run(lab: Lab, report: Report, count: int) -> None:
+def run(lab: Lab, report: Report, count: int, paths: int, only_loss: bool) -> None:
     file = ClusterFile.shipped("functions")
     file["flow"]["capacity"] = 4 * count + 65536
     lab.up(file)
@@ -82,19 +85,24 @@ def run(lab: Lab, report: Report, count: int) -> None:
     start_function(lab, {"name": "plain", "setup": STRICT_CONNTRACK, "sessions": False}, "plain-1")
     whole_addresses = {"subscribers": ["10.1.0.0/24"], "pool": ["198.51.100.0/24"], "ports": 64_512}  # one subscriber has all connections
     start_function(lab, {"name": "cgnat", "nat": whole_addresses}, "cgnat-1")
-    chains = {"with": (WITH, ["fw"]), "without": (WITHOUT, ["plain"]), "held": (f"{PULSE}-9000", ["fw", "cgnat"])}
+    chains = {"with": ([WITH], ["fw"]), "without": ([WITHOUT], ["plain"])}
+    held = [PULSE, *range(FIRST_HELD, FIRST_HELD + math.ceil(count / PER_PROCESS))]
+    chains |= {f"held-{number}": (held[number::paths], ["fw", "cgnat"]) for number in range(min(paths, len(held)))}
     match = {"source": "10.1.0.0/24", "protocol": ["tcp", "udp"]}
-    lab.apply(services=[{"name": name, "match": [match | {"destination_ports": ports}], "chain": chain}
+    lab.apply(services=[{"name": name, "match": [match | {"destination_ports": port} for port in ports], "chain": chain}
                         for name, (ports, chain) in chains.items()])
     lab.await_edges(*chains)
     for port in (WITH, WITHOUT, PULSE):
         lab["web"].start_program("crowd", "serve", GOOD, port).expect("listening")
-    new_connections(lab, report)
-    changes(lab, report, count)
+    if not only_loss:
+        new_connections(lab, report)
+    changes(lab, report, count, only_loss)
 
 
 if __name__ == "__main__":
     parser = demo_parser(__doc__)
     parser.add_argument("--connections", type=int, default=100_000, help="how many are held")
+    parser.add_argument("--paths", type=int, default=1, help=f"how many paths they are spread over, {PER_PROCESS} at a time")
+    parser.add_argument("--only-loss", action="store_true", help="leaves out the new connections and the drain")
     options = parser.parse_args()
-    run_demo(lambda lab, report: run(lab, report, options.connections), options)
+    run_demo(lambda lab, report: run(lab, report, options.connections, options.paths, options.only_loss), options)

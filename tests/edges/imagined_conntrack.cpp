@@ -82,9 +82,10 @@ void imagined_conntrack::mark(const five_tuple& tuple, bool grants) {
 
 bool imagined_conntrack::run(std::chrono::milliseconds now) {
   now_ = now;
-  const bool has_jobs = !jobs_.empty();
-  for (const auto& job : std::exchange(jobs_, {}))
-    job();
+  const bool has_jobs = !jobs_.empty() && now >= busy_until_;
+  if (has_jobs)
+    for (const auto& job : std::exchange(jobs_, {}))
+      job();
   if (now - looked_at_ < 20ms)
     return has_jobs;
   looked_at_ = now;
@@ -158,6 +159,7 @@ void imagined_conntrack::report_all(bool is_leaving) {
 void imagined_conntrack::edit(actors::session_edits edits, std::function<void(std::vector<bool>)> done) {
   jobs_.emplace_back([this, edits = std::move(edits), done = std::move(done)] {
     auto taken = carry_out(edits);
+    busy_until_ = std::max(busy_until_, now_) + std::ssize(taken) * time_to_restore;
     tell(false);
     done(std::move(taken));
   });

@@ -34,6 +34,8 @@ public:
   [[nodiscard]] std::size_t size() const noexcept { return entries_.size(); }
   /// It refuses what is restored beyond this many entries.
   std::size_t capacity = SIZE_MAX;
+  /// For so long after each entry that it has restored it does nothing that the edge asks for.
+  std::chrono::milliseconds time_to_restore{0};
 
   // What the cluster does.
 
@@ -62,7 +64,7 @@ private:
 
   const std::uint64_t identity_;
   const std::chrono::seconds timeout_;
-  std::chrono::milliseconds now_{0}, looked_at_{0};
+  std::chrono::milliseconds now_{0}, looked_at_{0}, busy_until_{0};
   std::map<model::zoned_tuple, entry> entries_;
   std::map<model::zoned_tuple, model::zoned_tuple> by_reply_;
   std::set<model::zoned_tuple> reserved_, formerly_reserved_;

@@ -185,6 +185,35 @@ TEST_CASE("sessions: connections outlive two datacentres in a row, also silent o
   CHECK(broken_among(net, silent) == 0);
 }
 
+TEST_CASE("sessions: the busiest path goes on first, before the heir has the sessions of the others") {
+  spdlog::set_level(spdlog::level::off);
+  constexpr std::uint16_t paths = 4, on_each = 5;
+  const auto busy = GENERATE(range<std::uint16_t>(0, 4));
+  INFO("the busy path is number " << busy);
+  std::string catalogue = "instances: [{name: fw-1, class: fw, node: dc1}]\nservices:\n";
+  for (std::uint16_t port = 1; port <= paths; ++port)
+    catalogue +=
+        fmt::format("  - {{name: s-{0}, match: [{{protocol: tcp, destination_ports: {0}}}], chain: [fw]}}\n", port);
+  strict_network net{catalogue, 0, {}};
+  talks all;
+  for (std::uint16_t i = 0; i < paths * on_each; ++i)
+    all.push_back(net.open(ip_protocol::tcp, static_cast<std::uint16_t>(1 + i % paths)).value());
+  net.start_instance("fw-2", "fw", "dc2");
+  auto& heir = *net.function("fw-2").conntrack;
+  heir.time_to_restore = 600ms;
+  for (const auto end = net.cluster.now() + 3s; net.cluster.now() < end; net.cluster.pass(100ms))
+    REQUIRE(net.passes_both_ways(all[busy]));
+
+  net.lose("dc1");
+  for (const auto end = net.cluster.now() + 20s; !net.passes(all[busy], true);)
+    REQUIRE(net.cluster.now() < end);
+  CHECK(heir.size() == on_each);
+  CHECK(!net.passes(all[(busy + 1U) % paths], true));
+  CHECK(net.crossed.empty());
+  net.cluster.pass(12s);
+  CHECK(broken_among(net, all) == 0);
+}
+
 TEST_CASE("sessions: a sole instance that dies gets its sessions back when it is made anew") {
   const auto seed = strict_seed();
   INFO("seed " << seed);

@@ -24,10 +24,13 @@ path_takeover::path_takeover(const session_context& context, const session_owner
 
 void path_takeover::look(const versioned_paths& pending) {
   std::erase_if(sent_, [this](const auto& each) { return context_.now() - each.second.second >= takeover_linger; });
-  auto wanted = pending | std::views::keys | std::ranges::to<std::set>();
+  auto wanted = pending | std::views::keys | std::ranges::to<std::vector>();
+  std::ranges::sort(wanted, {}, [&](model::path_id id) { return pending.at(id)->arrival; });
   for (const auto id : sent_ | std::views::keys)
-    if (owner_.paths.contains(id) && wanted.insert(id).second) // it crosses this instance by now
+    if (owner_.paths.contains(id) && !pending.contains(id)) { // it crosses this instance by now
+      wanted.push_back(id);
       import_.note_switched(id, true);
+    }
   const auto can_wait = [this](const auto& each) {
     return std::ranges::any_of(each.second->path.handovers, [this](const model::path_handover& handover) {
       return handover.can_wait && handover.heir == owner_.instance.name;
@@ -36,8 +39,9 @@ void path_takeover::look(const versioned_paths& pending) {
   import_.let_wait(pending | std::views::filter(can_wait) | std::views::keys | std::ranges::to<std::set>());
   import_.want(wanted);
   import_.look();
-  if (import_.is_complete())
-    switch_paths(pending);
+  switch_paths(pending);
+  if (switching_ == 0 && (import_.is_complete() || pending.empty()))
+    report();
   if (!sent_.empty())
     context_.look_later();
 }
@@ -46,7 +50,7 @@ void path_takeover::switch_paths(const versioned_paths& pending) {
   std::vector<versioned_path> changed;
   for (const auto& [id, known] : pending) {
     if (const auto sent = sent_.find(id);
-        import_.lacks_tag(id) || (sent != sent_.end() && sent->second.first == known->version))
+        !import_.has_restored(id) || (sent != sent_.end() && sent->second.first == known->version))
       continue;
     sent_[id] = {known->version, context_.now()};
     import_.note_switched(id, true);
@@ -64,16 +68,16 @@ void path_takeover::switch_paths(const versioned_paths& pending) {
   };
   store::send_in_batches(std::move(changed), write, [this](auto operations, auto some) {
     ++switching_;
-    context_.store.execute(std::move(operations),
-                           guard_([this, some = std::move(some)](const store::batch_reply& done) {
-                             --switching_;
-                             for (std::size_t i = 0; done && i < some.size(); ++i)
-                               if (!(*done)[i].ok())
-                                 note_conflict(some[i]);
-                             if (done)
-                               report(static_cast<std::size_t>(std::ranges::count_if(*done, &store::op_result::ok)));
-                             context_.look_soon();
-                           }));
+    context_.store.execute(
+        std::move(operations), guard_([this, some = std::move(some)](const store::batch_reply& done) {
+          --switching_;
+          for (std::size_t i = 0; done && i < some.size(); ++i)
+            if (!(*done)[i].ok())
+              note_conflict(some[i]);
+          if (done)
+            switched_ += static_cast<std::size_t>(std::ranges::count_if(*done, &store::op_result::ok));
+          context_.look_soon();
+        }));
   });
 }
 
@@ -83,7 +87,8 @@ void path_takeover::note_conflict(const versioned_path& tried) {
     import_.note_switched(tried.path.id, false);
 }
 
-void path_takeover::report(std::size_t paths) {
+void path_takeover::report() {
+  const auto paths = std::exchange(switched_, 0);
   if (paths == 0)
     return;
   const auto counts = import_.take_counts();

@@ -89,7 +89,7 @@ void session_holder::look_at_start(const holder_view& view) {
     const auto is_crossed = [this](const auto& each) {
       return std::ranges::contains(each.second->path.instances, owner_.instance.name);
     };
-    start_->want(view.paths | std::views::filter(is_crossed) | std::views::keys | std::ranges::to<std::set>());
+    start_->want(view.paths | std::views::filter(is_crossed) | std::views::keys | std::ranges::to<std::vector>());
   }
   start_->look();
   if (is_restored_ || view.awaits_pool || !start_->is_complete() || (reserver_ && !reserver_->is_ready()))

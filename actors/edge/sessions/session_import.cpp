@@ -8,6 +8,8 @@ namespace glocal::actors {
 namespace {
 
 constexpr std::size_t sessions_restored_at_once = 2000;
+/// One that the function is making, and the next. More would only keep a path with an earlier turn waiting.
+constexpr std::uint64_t most_edits_under_way = 2;
 constexpr std::chrono::milliseconds pause_after_failed_check{100}, between_asks_for_tags{500};
 
 std::optional<model::flow_record> flow_in(const std::string& value, const model::session& of) {
@@ -21,7 +23,7 @@ std::optional<model::flow_record> flow_in(const std::string& value, const model:
 
 session_import::session_import(const session_context& context, const session_owner& owner, session_writer& writer,
                                const std::string& source, tagging tags)
-    : context_{context}, owner_{owner}, writer_{writer}, is_own_{source == owner.instance.name},
+    : context_{context}, owner_{owner}, writer_{writer}, source_{source}, is_own_{source == owner.instance.name},
       tagging_{std::move(tags)},
       watch_{context.store.watch(store::table::sessions, model::keys::sessions_of(source),
                                  [this](const store::watch_event& event) { follow(event); })} {}
@@ -64,20 +66,28 @@ bool session_import::may_be_wanted(const source_row& row) const {
 }
 
 void session_import::enqueue(rows_by_key::value_type& row) {
+  row.second.is_due = false;
   if (!std::exchange(row.second.is_queued, true))
     (row.second.session && row.second.session->entry.master ? children_ : queue_).push_back(&row);
 }
 
-void session_import::want(const std::set<model::path_id>& paths) {
-  if (paths == paths_)
+void session_import::want(const std::vector<model::path_id>& paths) {
+  const auto before = paths_ | std::views::keys | std::ranges::to<std::set>();
+  const auto wanted = paths | std::ranges::to<std::set>();
+  if (wanted == before)
     return;
-  const auto before = std::exchange(paths_, paths);
-  std::erase_if(switched_, [&](auto id) { return !paths.contains(id); });
-  if (!std::ranges::includes(before, paths))
+  const auto has_gone = [&](model::path_id id) { return !wanted.contains(id); };
+  std::erase_if(switched_, has_gone);
+  std::erase_if(order_, has_gone);
+  std::erase_if(paths_, [&](const auto& each) { return has_gone(each.first); });
+  if (!std::ranges::includes(before, wanted))
     ++round_;
+  for (const auto id : paths)
+    if (paths_.try_emplace(id, round_).second)
+      order_.push_back(id);
   for (auto& row : rows_) {
     auto& its = row.second;
-    if (!its.session || (before.contains(its.session->path) && paths.contains(its.session->path)))
+    if (!its.session || (before.contains(its.session->path) && wanted.contains(its.session->path)))
       continue;
     its.restored_as.reset();
     if (is_wanted(its))
@@ -89,6 +99,11 @@ void session_import::note_switched(model::path_id id, bool is_switched) {
   is_switched ? (void)switched_.insert(id) : (void)switched_.erase(id);
 }
 
+bool session_import::has_restored(model::path_id id) const {
+  const auto& its = paths_.at(id);
+  return its.stored_round >= its.round && !untagged_.contains(id);
+}
+
 void session_import::ask_for_tags_again() {
   context_.look_later();
   if (!is_complete() || context_.now() < next_tags_)
@@ -97,17 +112,43 @@ void session_import::ask_for_tags_again() {
   for (auto& row : rows_)
     if (is_wanted(row.second) && untagged_.contains(row.second.session->path))
       enqueue(row);
-  untagged_.clear();
+  for (const auto id : std::exchange(untagged_, {}))
+    if (const auto its = paths_.find(id); its != paths_.end())
+      its->second.round = round_;
 }
 
 void session_import::look() {
   if (!untagged_.empty())
     ask_for_tags_again();
   check_some();
-  if (!is_live_ || is_checking_ || editing_ > 0 || !queue_.empty() || !children_.empty() || asked_round_ == round_)
+  has_read_all_ |= !is_reading();
+  restore_some();
+  if (!is_reading() && asked_round_ != round_)
+    store_restored();
+}
+
+bool session_import::is_reading() const noexcept {
+  return !is_live_ || is_checking_ || !queue_.empty() || !children_.empty();
+}
+
+void session_import::store_restored() {
+  std::vector<model::path_id> made;
+  bool are_all_made = edits_made_ == edits_sent_;
+  for (auto& [id, its] : paths_)
+    if (!its.due.empty() || its.last_edit > edits_made_)
+      are_all_made = false;
+    else if (std::exchange(its.asked_round, round_) < its.round)
+      made.push_back(id);
+  if (made.empty() && !are_all_made)
     return;
-  asked_round_ = round_;
-  writer_.after_storing(guard_([this, round = round_] {
+  if (are_all_made)
+    asked_round_ = round_;
+  writer_.after_storing(guard_([this, made = std::move(made), are_all_made, round = round_] {
+    for (const auto id : made)
+      if (const auto its = paths_.find(id); its != paths_.end())
+        its->second.stored_round = round;
+    if (!are_all_made)
+      return;
     stored_round_ = round;
     next_tags_ = context_.now() + between_asks_for_tags;
   }));
@@ -149,7 +190,6 @@ void session_import::check_some() {
       ++context_.counts.store_failures;
       next_try_ = context_.now() + pause_after_failed_check;
     }
-    std::vector<rows_by_key::value_type*> good;
     for (std::size_t i = 0; i < rows.size(); ++i) {
       auto& its = rows[i]->second;
       const auto& found = done ? (*done)[i].found : std::nullopt;
@@ -162,15 +202,39 @@ void session_import::check_some() {
       if (is_same)
         its.session->path = flow->path;
       if (is_wanted(its) && (is_same || !context_.settings.rules.checks_flow))
-        good.push_back(rows[i]);
+        make_due(*rows[i]);
     }
-    restore(good);
     look();
   };
   auto read = guard_([this, operations = std::move(operations), take]() mutable {
     context_.store.execute(std::move(operations), guard_(take));
   });
   tagging_.give ? tagging_.give(wished, std::move(read)) : read();
+}
+
+void session_import::make_due(rows_by_key::value_type& row) {
+  const auto& session = row.second.session.value();
+  auto& due = paths_.at(session.path).due;
+  // The kernel needs its master first, which may be on a path with a later turn.
+  if (const auto& master = session.entry.master)
+    if (const auto found = rows_.find(model::keys::session(source_, session.tenant, *master)); found != rows_.end())
+      due.push_back(&*found);
+  row.second.is_due = true;
+  due.push_back(&row);
+}
+
+/// Until all is read, the first path has the processors to itself.
+void session_import::restore_some() {
+  while (edits_sent_ - edits_made_ < most_edits_under_way) {
+    std::vector<rows_by_key::value_type*> rows;
+    for (const auto id : order_ | std::views::take(has_read_all_ ? std::ssize(order_) : 1))
+      for (auto& due = paths_.at(id).due; !due.empty() && rows.size() < sessions_restored_at_once; due.pop_front())
+        if (auto& its = due.front()->second; std::exchange(its.is_due, false) && is_wanted(its))
+          rows.push_back(due.front());
+    if (rows.empty())
+      return;
+    restore(rows);
+  }
 }
 
 void session_import::restore(const std::vector<rows_by_key::value_type*>& rows) {
@@ -190,12 +254,13 @@ void session_import::restore(const std::vector<rows_by_key::value_type*>& rows) 
     if (owner_.grants_by_mark && context_.settings.rules.bypass.clears_mark)
       session.entry.mark &= ~model::bypass_mark;
     const bool is_new = !std::exchange(row->second.restored_as, session.entry.original);
+    paths_.at(session.path).last_edit = edits_sent_ + 1;
     edits.restored.push_back(session.entry);
     sessions.emplace_back(std::move(session), is_new);
   }
   if (sessions.empty())
     return;
-  ++editing_;
+  ++edits_sent_;
   const auto shared = std::make_shared<decltype(sessions)>(std::move(sessions));
   // Not under this import's guard alone: an entry that the writer does not know would stay for good.
   const auto adopt = writer_.guarded([&writer = writer_, shared](const std::vector<bool>& taken) {
@@ -205,7 +270,7 @@ void session_import::restore(const std::vector<rows_by_key::value_type*>& rows) 
     writer.look();
   });
   const auto count = guard_([this, shared](const std::vector<bool>& taken) {
-    --editing_;
+    ++edits_made_;
     for (std::size_t i = 0; i < taken.size(); ++i)
       if (!taken[i]) {
         count_lost();

@@ -192,7 +192,7 @@ void session_keeper::follow_path(const std::string& instance, const state_event&
     return;
   if (const auto* path = event.now<model::service_path>();
       path != nullptr && std::ranges::contains(path->names(), instance))
-    paths_[instance].insert_or_assign(*id, versioned_path{*path, event.entry.version});
+    paths_[instance].insert_or_assign(*id, versioned_path{*path, event.entry.version, ++path_arrivals_});
   else
     paths_[instance].erase(*id);
 }

@@ -76,6 +76,7 @@ private:
   const session_context context_ = make_context();
   /// By instance, the paths that name it.
   std::map<std::string, std::map<model::path_id, versioned_path>> paths_;
+  std::uint64_t path_arrivals_ = 0;
   std::map<std::string, held_instance> instances_;
   std::set<std::string> unreachable_;
   enum class lease : std::uint8_t { none, asked, held } lease_ = lease::none;

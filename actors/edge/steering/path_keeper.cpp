@@ -18,6 +18,7 @@
 #include <algorithm>
 #include <charconv>
 #include <functional>
+#include <ranges>
 #include <utility>
 
 namespace glocal::actors {
@@ -32,6 +33,8 @@ constexpr std::chrono::milliseconds retry_pause{100};
 /// as the store lets them, that keeps all switches sweeping their flows; a few tries find a third instance.
 constexpr int most_changes_of_a_path = 3;
 constexpr std::chrono::milliseconds changes_period{500};
+/// Long enough for the store to keep two waves in order. Each is twice as large, so 65,536 paths take 0.16 s.
+constexpr std::chrono::milliseconds between_waves{10};
 /// The switch agent answers between two bursts of events.
 constexpr std::chrono::milliseconds agent_timeout{1000};
 /// A monitor has spoken by then, or a MANO has had the instance made again, as a rule.
@@ -89,6 +92,7 @@ caf::behavior path_keeper::make_behavior() {
         stale_ = false;
         apply(steering_.repairs(), repaired_);
       },
+      [this](caf::update_atom) { send_wave(); },
       [this](changes_due) {
         const auto has_waited = [](const auto& each) { return each.second > most_changes_of_a_path; };
         if (std::ranges::any_of(std::exchange(changed_lately_, {}), has_waited))
@@ -317,6 +321,11 @@ void path_keeper::measure_paths() {
   }
 }
 
+double path_keeper::rate_of(model::path_id id) const {
+  const auto account = settings_.accounts->find(id);
+  return account ? rates_[*account] : 0;
+}
+
 double path_keeper::load_of(model::path_id id) const {
   const auto account = settings_.accounts->find(id);
   return account ? path_steering::load_of(
@@ -334,11 +343,35 @@ void path_keeper::apply(std::vector<path_steering::change> changes, std::uint64_
     return changing_.contains(id) || ++changed_lately_[id] > most_changes_of_a_path ||
            !changing_.try_emplace(id, change).second;
   });
-  const auto write = [](const path_steering::change& change) {
+  if (&counted == &repaired_) {
+    const auto with_heir =
+        std::ranges::stable_partition(changes, [](const auto& each) { return each.path.handovers.empty(); });
+    const bool is_wave_due = !handing_over_.empty();
+    handing_over_.append_range(with_heir | std::views::as_rvalue);
+    changes.erase(with_heir.begin(), with_heir.end());
+    if (!is_wave_due)
+      send_wave();
+  }
+  write(std::move(changes), counted);
+}
+
+void path_keeper::send_wave() {
+  std::ranges::stable_sort(handing_over_, {}, [this](const auto& each) { return rate_of(each.path.id); });
+  std::vector<path_steering::change> changes;
+  for (; !handing_over_.empty() && changes.size() < wave_; handing_over_.pop_back())
+    changes.push_back(std::move(handing_over_.back()));
+  write(std::move(changes), repaired_);
+  wave_ = handing_over_.empty() ? 1 : 2 * wave_;
+  if (!handing_over_.empty())
+    delayed_send(this, between_waves, caf::update_atom_v);
+}
+
+void path_keeper::write(std::vector<path_steering::change> changes, std::uint64_t& counted) {
+  const auto operation_of = [](const path_steering::change& change) {
     return store::compare_and_set_op{store::table::paths, model::keys::path(change.path.id), model::encode(change.path),
                                      change.expected};
   };
-  store::send_in_batches(std::move(changes), write, [this, &counted](auto operations, auto some) {
+  store::send_in_batches(std::move(changes), operation_of, [this, &counted](auto operations, auto some) {
     store_.execute(std::move(operations), [this, &counted, some = std::move(some)](
                                               const expected<std::vector<store::op_result>, store::store_error>& done) {
       for (const auto& change : some) {

@@ -4,6 +4,7 @@
 // watches; who loses adopts what won.
 //
 // Acts for the instances of its own edge, and for any path its edge uses when the edge that should act does not answer.
+// It names heirs for the busiest paths first, as an heir restores sessions in the order in which it gets their paths.
 // Before its edge reloads, it tells the other keepers: a request with `caf::leave_atom` is answered when they know.
 // Asks the central MANO for more instances, or fewer, of the classes it has some of (scale_requests.hpp), and tells
 // it which instances the edge's own flows cross.
@@ -75,12 +76,15 @@ private:
   void look_for_missing();
   void look_for_missing_later();
   void apply(std::vector<path_steering::change> changes, std::uint64_t& counted);
+  void send_wave();
+  void write(std::vector<path_steering::change> changes, std::uint64_t& counted);
   /// For a repair that the store has not answered. The edges of the path's instances are told, or they would send its
   /// packets back. It is written when the store is back.
   void use_provisionally(const path_steering::change& wanted);
   void tell_agent(const model::service_path& path);
   void settle(const path_steering::change& wanted, const store::op_result& result);
   void measure_paths();
+  [[nodiscard]] double rate_of(model::path_id id) const;
   [[nodiscard]] double load_of(model::path_id id) const;
   void ask_for_instances();
   [[nodiscard]] caf::result<runtime::wire_message> on_request(const runtime::wire_message& message);
@@ -97,6 +101,9 @@ private:
   steering_needs needs_{state_, [this](const auto& vnf_class, const auto& event) { follow_digest(vnf_class, event); }};
   /// Paths whose change is on its way.
   std::map<model::path_id, path_steering::change> changing_;
+  /// Those of them that name an heir and wait for their wave, the busiest last; and how many the next wave has.
+  std::vector<path_steering::change> handing_over_;
+  std::size_t wave_ = 1;
   /// Those of them that were so at the last sweep too.
   std::set<model::path_id> overdue_;
   /// In use, and not in the store yet.
