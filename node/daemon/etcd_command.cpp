@@ -10,8 +10,9 @@
 namespace glocal::node {
 namespace {
 
-/// Half of etcd's defaults, so that a new leader is there when backups take over, 0.9 s after their primary went quiet.
-constexpr auto heartbeat_ms = "50", election_timeout_ms = "500";
+/// Half of etcd's election time-out, so that a new leader is there when backups take over, 0.9 s after their primary
+/// went quiet. Heartbeats are most of an idle member's work, and etcd allows no fewer than five in that time.
+constexpr auto heartbeat_ms = "100", election_timeout_ms = "500";
 /// A request that reaches a frozen member, or is passed to a lost leader, is made again elsewhere after so long.
 constexpr std::chrono::milliseconds attempt_timeout{300};
 /// A revision has up to 100 views of some 300 bytes, and their history is of no use: 30 MB at most, of a quota of 2 GB.
