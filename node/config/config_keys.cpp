@@ -156,7 +156,7 @@ syntax<flow_settings> flow_keys() {
                  {"closed_linger", &self::closed_linger, duration(100ms, 1h),
                   "How long the entries of a closed TCP connection stay."},
                  {"capacity", &self::capacity, number(16, 1u << 24),
-                  "Concurrent connections per edge; their memory is taken at start.",
+                  "Concurrent connections per edge; if set, their memory is taken at start.",
                   if_absent("by the node's memory, 65536 to 2097152")},
                  {"when_full", &self::evicts, choice<bool>({{"evict", true}, {"refuse", false}}),
                   "Whether a full table evicts a flow that this edge did not decide."},

@@ -7,7 +7,7 @@ namespace glocal::node {
 
 flow_settings sized_flow_settings(const cluster_config& config, const node_config& self, machine_size machine) {
   // A flow takes about 780 bytes in the switch, the flow file and the actors. The table gets a 32nd of the node's
-  // memory, because it takes that at start and the VNFs need theirs. A larger one than the bound slows restarts down.
+  // memory, because the VNFs need theirs. A larger one than the bound slows restarts down.
   constexpr std::uint64_t flow_bytes = 780, memory_parts = 32, most_flows = 1u << 21;
   // A new flow costs about 30 us of processor time, so one tenant can take three quarters of it. More processors than
   // the bound do not help one switch agent.

@@ -54,6 +54,7 @@ dataplane::lcore_config lcore_config_of(const cluster_config& config, const node
   out.switch_link = ports.switch_link;
   out.greatest_mtu = config.underlay.mtu; // it is above that of attachments and arms
   out.tables = switch_tables_of(config);
+  out.tables.takes_memory_at_start = config.flow.states_capacity;
   out.tables.awaits_rules = true;
   if (!config.flow_records.collectors.empty())
     out.tables.record_interval = config.flow_records.interval;
@@ -187,7 +188,7 @@ expected<void, std::string> edge_role::take_over() {
                                            hosting_node{node_.self.name,
                                                         {options.run_dir, options.data_dir, options.certificates},
                                                         options.data_dir / (node_.self.name + ".images")});
-  kept_.emplace(node_.config.flow.capacity, records / "tags");
+  kept_.emplace(node_.config.flow.states_capacity ? node_.config.flow.capacity : 0, records / "tags");
   auto taken = drivers_->take_over(kept_->tags->damaged());
   stops_instances_ = drivers_->surviving_devices().empty(); // a start that fails leaves them to the next one
   return taken;

@@ -39,6 +39,8 @@ flow_table::flow_table(const switch_config& config, counters& counted, flow_file
                           ? 0
                           : static_cast<std::uint64_t>(config.established_timeout.count())},
       evictable_ns_{to_ns(config.evictable_after)}, offloaded_{config.offloads_to, live_, tallies_, counted} {
+  if (!config.takes_memory_at_start)
+    return;
   populate(std::as_writable_bytes(live_));
   populate(std::as_writable_bytes(tallies_));
   identities_.populate();

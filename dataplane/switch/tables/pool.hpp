@@ -1,11 +1,14 @@
 #pragma once
 // A fixed number of `T` by index. Reserved at construction, touched by the kernel only as far as it was ever used, so a
-// generous bound costs address space and no memory; or all at once, with populate().
+// generous bound costs address space and no memory; or all at once, with populate(). It has a mapping of its own: in
+// the heap, its ends would share huge pages with what is in use.
 //
 // Threading: one thread. Only the constructor allocates.
 
 #include "base/memory.hpp"
+#include "dataplane/exact_match/mapped_file.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -24,13 +27,17 @@ class pool {
   static_assert(std::is_trivially_destructible_v<T>);
 
 public:
-  explicit pool(std::size_t capacity)
-      : capacity_{static_cast<std::uint32_t>(capacity)}, items_{std::allocator<T>{}.allocate(capacity)} {
+  explicit pool(std::size_t capacity) : capacity_{static_cast<std::uint32_t>(capacity)} {
+    auto memory = mapped_file::anonymous(std::max<std::size_t>(capacity, 1) * sizeof(T));
+    if (!memory)
+      throw std::bad_alloc{};
+    memory_ = std::move(*memory);
+    items_ = reinterpret_cast<T*>(memory_.data());
     free_.reserve(capacity);
   }
   pool(const pool&) = delete;
   pool& operator=(const pool&) = delete;
-  ~pool() { std::allocator<T>{}.deallocate(items_, capacity_); }
+  ~pool() = default;
 
   /// Takes the memory for all elements now.
   void populate() noexcept { glocal::populate(std::as_writable_bytes(std::span{items_, capacity_})); }
@@ -65,8 +72,9 @@ public:
 
 private:
   std::uint32_t capacity_, high_water_ = 0;
-  T* items_;
+  T* items_ = nullptr;
   std::vector<std::uint32_t> free_;
+  mapped_file memory_;
 };
 
 } // namespace glocal::dataplane

@@ -28,6 +28,8 @@ struct switch_config {
   /// Connections at once. One takes about 260 bytes, 100 more in a flow file, and 62 per entry (107 of IPv6); four
   /// edges share a small machine.
   std::size_t flows = std::size_t{64} * 1024;
+  /// Otherwise the first flow in each page waits for the kernel to provide that.
+  bool takes_memory_at_start = true;
   /// Exact-match entries a flow may need on average: both directions in and out of one local VNF.
   std::size_t entries_per_flow = 4;
   /// Paths this edge sees at once. The agent makes room among those that no flow uses
