@@ -13,8 +13,8 @@ from testbed.host import PYTHON
 SERVER, SECRET = "127.0.0.1:1813", "only-for-labs"
 
 
-def flood(lab: Lab, options: argparse.Namespace) -> None:
-    said = lab["radius"].run(PYTHON, HERE / "gateway.py", SERVER, SECRET, options.sessions, options.window, timeout=2400).stdout
+def flood(lab: Lab, options: argparse.Namespace, name: str) -> None:
+    said = lab["radius"].run(PYTHON, HERE / "gateway.py", SERVER, SECRET, options.sessions, options.window, name, timeout=2400).stdout
     for line in said.splitlines():
         print("  {requests:<24}{per_s:>8.0f} a second, answered after {median_ms:.0f} ms; {resent} sent again".format(**json.loads(line)))
 
@@ -37,12 +37,12 @@ def main() -> None:
     with Lab() as lab:
         lab.up(file)
         print("with the store")
-        flood(lab, options)
+        flood(lab, options, "early")
         print(f"  {lab.actor('radius/accountant', 'radius')['deferred']} were answered before the store had them")
         await_backlog(lab)
         print("without the store", flush=True)
         with lab.fault("pause", "store1", "--for", "600s"):
-            flood(lab, options)
+            flood(lab, options, "late")
         began = time.monotonic()
         await_backlog(lab)
         print(f"  the store has these {4 * options.sessions} requests {time.monotonic() - began:.1f} s after its return")

@@ -1,6 +1,7 @@
-"""SERVER SECRET SESSIONS WINDOW: accounts for so many sessions, with so many requests unanswered at a time.
+"""SERVER SECRET SESSIONS WINDOW NAME: accounts for so many sessions, with so many requests unanswered at a time.
 
-Prints a line of JSON for their Starts, their Interim-Updates, the Starts of their addresses' next holders, and those's Stops."""
+Prints a line of JSON for their Starts, their Interim-Updates, the Starts of their addresses' next holders, and the Stops of those.
+The users' names begin with NAME."""
 
 import hashlib
 import json
@@ -65,7 +66,7 @@ def main() -> None:
         each.connect((host, int(port)))
     for name, status, user in (("Start", START, "a"), ("Interim-Update", INTERIM, "a"), ("Start of a new holder", START, "b"),
                                ("Stop", STOP, "b")):
-        packets = [request(secret, status, number, f"{user}{number}") for number in range(sessions)]
+        packets = [request(secret, status, number, f"{sys.argv[5]}-{user}{number}") for number in range(sessions)]
         print(json.dumps({"requests": name, **exchange(sockets, packets)}), flush=True)
 
 
