@@ -83,12 +83,6 @@ export interface NatsAtEdge {
   instances: NatInstanceUse[];
 }
 
-export interface NatPortUsers {
-  public: string;
-  at_ms: number;
-  candidates: NatPortUser[];
-}
-
 export interface TracedPacket {
   trace: string;
   packet: string | null;
@@ -111,6 +105,7 @@ export interface FoundMember {
   member: string;
   label: string;
   plan?: RatePlan;
+  by_record?: boolean;
 }
 
 export interface MeteredSubscriber {
@@ -131,10 +126,6 @@ export interface SubscriberVolume {
 export interface SubscriberHourList {
   usage: SubscriberHour[];
   time_zone: string;
-}
-
-export interface SubscriberHour extends SubscriberVolume {
-  since_ms: number;
 }
 
 export interface HealthVerdict {
@@ -308,18 +299,6 @@ export interface NatInstanceUse {
   subscriber?: NatPortUse;
 }
 
-export interface NatPortUser {
-  address: string;
-  class: string;
-  tenant: number;
-  block: string;
-  moved: boolean;
-  label: string | null;
-  holder: "unknown" | "then" | "before" | "after" | "labelled";
-  since_ms?: number;
-  until_ms?: number | null;
-}
-
 export interface PacketOutcome {
   result: string;
   node: string;
@@ -342,6 +321,15 @@ export interface TraceStep {
 export interface RatePlan {
   down_kbps: number;
   up_kbps: number;
+}
+
+export interface SubscriberHour {
+  label: string;
+  tenant: number;
+  period: string;
+  down_bytes: number;
+  up_bytes: number;
+  since_ms: number;
 }
 
 export interface HealthConcern {
@@ -407,6 +395,7 @@ export interface StatusWithoutPeers {
   damaged_files?: string[];
   version_problems?: string[];
   unusable_rates?: RadiusRateProblems;
+  accounting_backlog?: RadiusBacklog;
   edge?: EdgeRoleStatus;
   store?: StoreRoleStatus;
   mano?: ManoRoleStatus;
@@ -539,6 +528,14 @@ export interface StalledActor {
 export interface RadiusRateProblems {
   sessions: number;
   examples: string[];
+}
+
+export interface RadiusBacklog {
+  requests: number;
+  age_s: number;
+  store_problem: string;
+  disk_problem: string;
+  untold_edges: string[];
 }
 
 export interface EdgeRoleStatus {
