@@ -559,7 +559,7 @@ TEST_CASE("a new holder takes the address out of the sets that have the former's
   accounting_world world;
   for (const auto* name : {"suspended", "sites"})
     world.editor.load(name, testing::list_of_lines("10.1.0.7 user-a\n10.1.0.8 user-a\n"));
-  world.editor.load("watched", testing::list_of_lines("10.1.0.7 case-17\n"));
+  world.editor.load("watched", testing::list_of_lines("10.1.0.7\n"));
   const auto before = world.members();
   const bool had_session = GENERATE(false, true);
   if (had_session) {
@@ -570,7 +570,7 @@ TEST_CASE("a new holder takes the address out of the sets that have the former's
   }
   world.tell({{start, "b", "", 20, 20}});
   CHECK(world.members() ==
-        "sites 10.1.0.7 user-a\nsites 10.1.0.8 user-a\nsuspended 10.1.0.8 user-a\nwatched 10.1.0.7 case-17\n");
+        "sites 10.1.0.7 user-a\nsites 10.1.0.8 user-a\nsuspended 10.1.0.8 user-a\nwatched 10.1.0.7 \n");
   const auto orders = world.editor.rows().scan(model::flow_ending::all);
   REQUIRE(orders.size() == 1);
   CHECK(model::flow_ending::of(orders[0].value).value().prefixes.contains(parse_prefix("10.1.0.7").value()));
