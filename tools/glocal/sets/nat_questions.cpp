@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <utility>
 
 namespace glocal::cli {
 namespace {
@@ -146,7 +147,7 @@ expected<std::vector<nat_question>, members::bad_line> read_nat_questions(std::i
     return unexpected{members::bad_line{at, std::move(problem.why)}};
   }
   if (out.empty())
-    return unexpected{members::bad_line{std::max<std::size_t>(lines.number(), 1), "the file has no questions"}};
+    return unexpected{members::bad_line{1, "the file has no questions"}};
   return out;
 }
 
