@@ -1,5 +1,7 @@
 #include "actors/radius/new_holders.hpp"
 
+#include "actors/subscribers/subscriber_names.hpp"
+
 #include <ranges>
 
 namespace glocal::actors::radius {
@@ -27,6 +29,16 @@ bool has_name(const std::vector<std::string>& all, const std::string& wanted, co
   return std::ranges::any_of(all, [&](const std::string& each) { return names.same(each, wanted); });
 }
 
+/// Whether the address would be served without the sets of its holder's name, as a suspended subscriber's after a
+/// redial.
+bool misses_sets(const subscriber_sets& sets, const named_holder& next, members::name_rule names) {
+  const auto leaves_it_out = [&](const auto& set) {
+    return std::ranges::any_of(set.second->elsewhere, [&](const auto& each) { return each.overlaps(next.address); });
+  };
+  return !terms_of_name(sets, names, next.label).sets.empty() && std::ranges::none_of(sets.read, leaves_it_out) &&
+         !names.same(holder_in(sets.read, next.address), next.label);
+}
+
 } // namespace
 
 std::uint64_t new_holders::take(const std::string& node, const holder_news& news, time_point now) {
@@ -39,9 +51,10 @@ std::uint64_t new_holders::take(const std::string& node, const holder_news& news
     return its.count;
   for (const auto& [address, label] : news.holders | std::views::drop(its.count - news.first)) {
     ++its.count;
-    if (const auto known = names_at_edge(*sets, address); known.empty() || has_name(known, label, sets_.names))
+    if (const auto known = names_at_edge(*sets, address);
+        known.empty() ? !misses_sets(*sets, {address, label}, sets_.names) : has_name(known, label, sets_.names))
       its.held.erase(address);
-    else if (its.held.insert_or_assign(address, known.front()).second)
+    else if (its.held.insert_or_assign(address, known.empty() ? "" : known.front()).second)
       fresh_[its.tenant].insert(address);
   }
   return its.count;
@@ -52,7 +65,8 @@ void new_holders::review(time_point now) {
   for (auto& its : by_node_ | std::views::values)
     if (const auto sets = sets_.of_subscribers(its.tenant); sets && !sets->has_unread)
       std::erase_if(its.held, [&](const auto& each) {
-        return !has_name(names_at_edge(*sets, each.first), each.second, sets_.names);
+        const auto known = names_at_edge(*sets, each.first);
+        return each.second.empty() ? !known.empty() : !has_name(known, each.second, sets_.names);
       });
 }
 

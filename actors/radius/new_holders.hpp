@@ -1,6 +1,7 @@
 #pragma once
 // At an edge: the addresses that a gateway has given to somebody else than the edge's sets say, while the store does
-// not have that. The nodes that take accounting tell the edge (edge_link.hpp).
+// not have that. The nodes that take accounting tell the edge (edge_link.hpp). One that had no holder counts only if
+// its new holder is in a set.
 //
 // An address is held until the edge's sets name another holder than the former, or the node takes its list back, or has
 // been silent for `longest_silence`. Threading: one thread at a time.
@@ -34,7 +35,7 @@ private:
     std::uint64_t id = 0, count = 0;
     model::tenant_id tenant = 0;
     time_point heard{};
-    /// By address, the former holder.
+    /// By address, the former holder; empty if it had none.
     std::map<ip_prefix, std::string> held{};
   };
 

@@ -555,11 +555,35 @@ TEST_CASE("an edge holds the addresses that a backlog gives to others, until it 
   CHECK(held().empty());
 }
 
+TEST_CASE("without the store, an address that had no holder is held for a name that is in a set, at its own edge") {
+  edge_sets sets;
+  sets.use({});
+  const auto put = [&](const std::string& name, const std::string& lines) {
+    const auto made = std::make_shared<shared_members>();
+    made->list = testing::list_of_lines(lines);
+    made->elsewhere = {parse_prefix("10.2.0.0/16").value()};
+    sets.put(name, dataplane::member_table::make([](const auto&) {}).value(), made);
+  };
+  put("suspended", "name=dave\n");
+  const auto of_dave = parse_prefix("10.1.0.1").value();
+  const radius::holder_news news{.holders = {{of_dave, "Dave"},
+                                             {parse_prefix("10.1.0.2").value(), "erin"},
+                                             {parse_prefix("10.2.0.1").value(), "dave"}}};
+  radius::new_holders holders{sets};
+  CHECK(holders.take("store1", news, {}) == 3);
+  holders.review({});
+  CHECK(holders.held()[0] == std::set{of_dave});
+
+  put(model::own_sets::of_accounting(0), "10.1.0.1 Dave\n");
+  holders.review({});
+  CHECK(holders.held().empty());
+}
+
 TEST_CASE("a new holder takes the address out of the sets that have the former's label, and ends its flows") {
   accounting_world world;
   for (const auto* name : {"suspended", "sites"})
     world.editor.load(name, testing::list_of_lines("10.1.0.7 user-a\n10.1.0.8 user-a\n"));
-  world.editor.load("watched", testing::list_of_lines("10.1.0.7\n"));
+  world.editor.load("watched", testing::list_of_lines("10.1.0.7 case-17\n"));
   const auto before = world.members();
   const bool had_session = GENERATE(false, true);
   if (had_session) {
@@ -570,7 +594,7 @@ TEST_CASE("a new holder takes the address out of the sets that have the former's
   }
   world.tell({{start, "b", "", 20, 20}});
   CHECK(world.members() ==
-        "sites 10.1.0.7 user-a\nsites 10.1.0.8 user-a\nsuspended 10.1.0.8 user-a\nwatched 10.1.0.7 \n");
+        "sites 10.1.0.7 user-a\nsites 10.1.0.8 user-a\nsuspended 10.1.0.8 user-a\nwatched 10.1.0.7 case-17\n");
   const auto orders = world.editor.rows().scan(model::flow_ending::all);
   REQUIRE(orders.size() == 1);
   CHECK(model::flow_ending::of(orders[0].value).value().prefixes.contains(parse_prefix("10.1.0.7").value()));
