@@ -19,23 +19,41 @@ std::array<ip_prefix, 2> halves_of(const ip_prefix& whole) {
   return {lower, upper};
 }
 
-std::set<std::string> sets_of_records(const shared_members& records) {
+/// Visits the members above `after`, under the set's lock.
+void each_member_above(const shared_members& set, std::string after, const std::function<void(record)>& visit) {
   constexpr std::size_t at_once = 1024;
-  std::set<std::string, std::less<>> lists;
-  auto after = members::terms_key("");
   for (std::size_t seen = at_once; seen == at_once;) {
     seen = 0;
-    const std::lock_guard lock{records.mutex};
-    records.list.each_after(std::string{after}, [&](record one) {
-      if (const auto list = one.label.substr(0, one.label.find('\t')); !lists.contains(list))
-        lists.emplace(list);
-      after = one.key;
-      return ++seen < at_once;
+    note_progress();
+    const std::lock_guard lock{set.mutex};
+    set.list.each_after(std::string{after}, [&](record one) {
+      visit(one);
+      if (++seen == at_once)
+        after = one.key;
+      return seen < at_once;
     });
   }
+}
+
+/// The sets that have names, or that records name. @param in_any gets the names that are in one of them.
+std::set<std::string> sets_with_names(const subscriber_sets& sets, name_filter& in_any) {
+  std::set<std::string, std::less<>> lists;
+  if (sets.records)
+    each_member_above(*sets.records, members::terms_key(""), [&](record one) {
+      const auto list = one.label.substr(0, one.label.find('\t'));
+      if (!lists.contains(list))
+        lists.emplace(list);
+      if (!list.empty())
+        in_any.add(members::name_in(one.key).value_or(""));
+    });
   std::set<std::string> out;
   for (const auto& list : lists)
     out.insert_range(members::record_terms::of(list).sets);
+  for (const auto& [name, set] : sets.with_names) {
+    out.insert(name);
+    each_member_above(*set, std::string{members::before_names},
+                      [&](record one) { in_any.add(members::name_in(one.key).value_or("")); });
+  }
   return out;
 }
 
@@ -107,8 +125,8 @@ void name_tables::apply(const pending_changes& changes) {
 }
 
 void name_tables::review_all(const subscriber_sets& sets) {
-  auto named = sets.records ? sets_of_records(*sets.records) : std::set<std::string>{};
-  named.insert_range(sets.with_names | std::views::keys);
+  name_filter in_any;
+  auto named = sets_with_names(sets, in_any);
   std::vector<ip_prefix> elsewhere;
   for (const auto& [name, set] : sets.read)
     elsewhere = set->elsewhere.empty() ? elsewhere : set->elsewhere;
@@ -117,13 +135,15 @@ void name_tables::review_all(const subscriber_sets& sets) {
   std::erase_if(joined_, [&](const auto& each) { return !named.contains(each.first); });
 
   wanted_prefixes wanted;
-  const auto is_in_any = [&](std::string_view label) {
-    note_progress();
-    return !terms_of_name(sets, names_, label).sets.empty();
-  };
+  std::uint64_t labelled = 0;
+  for (const auto& [name, set] : sets.read) {
+    const std::lock_guard lock{set->mutex};
+    labelled += set->list.labelled();
+  }
   for (const auto& family : all_addresses) {
+    note_progress(longest_work_on(labelled));
     std::optional<ip_prefix> covered;
-    for (const auto& claim : named.empty() ? std::vector<ip_prefix>{} : claims_within(sets, family, is_in_any))
+    for (const auto& claim : named.empty() ? std::vector<ip_prefix>{} : claims_within(sets, family, std::cref(in_any)))
       if (!covered || !covered->contains(claim)) {
         note_progress();
         cover(sets, covered.emplace(claim), wanted);
@@ -179,10 +199,12 @@ void name_tables::review_region(const subscriber_sets& sets, const ip_prefix& ch
 std::vector<ip_prefix> name_tables::review(const subscriber_sets& sets, const std::set<ip_prefix>& addresses,
                                            const std::set<std::string>& names) {
   std::vector<ip_prefix> of_names;
+  name_filter changed;
+  for (const auto& name : names)
+    changed.add(name);
   if (!names.empty())
     for (const auto& family : all_addresses)
-      of_names.append_range(
-          claims_within(sets, family, [&](auto label) { return names.contains(names_.fold(label)); }));
+      of_names.append_range(claims_within(sets, family, std::cref(changed)));
   for (const auto& name : names)
     for (const auto& set : terms_of_name(sets, names_, name).sets)
       joined_.try_emplace(set);

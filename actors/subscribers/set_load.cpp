@@ -160,9 +160,11 @@ void set_load::write_history() const {
   const auto is_given = [&](std::string_view key) {
     return outcome_.void_lines.find(key) || (is_claim(after_.find(key)) && !of_gateways_.find(key));
   };
+  const bool has_news = outcome_.added + outcome_.changed > 0 && given_.in_force.size() > 0;
+  const auto news = has_news ? difference().added : member_list{};
   each_pair(given_.in_force, after_, [&](const auto& known, const auto& line) {
     if (is_claim(line) && !of_gateways_.find(line->key)) {
-      if (!known || known->label != line->label || !is_same_line(before_, *line))
+      if (!known || known->label != line->label || (news.find(line->key) && !is_same_line(before_, *line)))
         changes.add(line_change::claimed, *line);
     } else if (known && !is_given(known->key)) {
       changes.add(line_change::removed, *known);

@@ -1,6 +1,7 @@
 #include "actors/subscribers/subscriber_names.hpp"
 
 #include <algorithm>
+#include <bit>
 
 namespace glocal::actors {
 
@@ -40,11 +41,11 @@ bool walk_addresses(const shared_members& set, const ip_prefix& outer,
     std::vector<std::pair<ip_prefix, std::string>> found;
     std::unique_lock lock{set.mutex};
     set.list.each_after(std::string{after}, [&](members::record one) {
-      const auto address = members::address_of(one.key);
-      if (!address || !outer.contains(*address))
+      // A key's first byte says its IP version.
+      if (one.key[0] != after[0] || (outer.length > 0 && !outer.contains(members::address_of(one.key).value_or(outer))))
         return false;
       if (is_wanted(one))
-        found.emplace_back(*address, one.label);
+        found.emplace_back(members::address_of(one.key).value_or(outer), one.label);
       if (++seen == at_once)
         after = one.key;
       return seen < at_once;
@@ -56,23 +57,41 @@ bool walk_addresses(const shared_members& set, const ip_prefix& outer,
   return true;
 }
 
+std::uint64_t name_filter::hash_of(std::string_view name) {
+  // Bit 5 is all in which the cases of an ASCII letter differ.
+  constexpr std::uint64_t case_bits = 0x2020202020202020, high_bits = 0x8080808080808080;
+  std::uint64_t all = 0;
+  const auto hash = [&all](std::string_view text) {
+    std::uint64_t out = 0;
+    for (std::size_t at = 0; at < text.size(); at += sizeof out) {
+      std::uint64_t word = 0;
+      text.copy(reinterpret_cast<char*>(&word), sizeof word, at);
+      all |= word;
+      out = std::rotl((out ^ (word | case_bits)) * 0x9e3779b97f4a7c15, 29);
+    }
+    return out;
+  };
+  const auto of_ascii = hash(name);
+  return (all & high_bits) == 0 ? of_ascii : hash(members::name_rule{}.fold(name));
+}
+
 std::vector<ip_prefix> claims_within(const subscriber_sets& sets, const ip_prefix& outer,
                                      const std::function<bool(std::string_view)>& is_wanted) {
   std::vector<ip_prefix> out;
-  const auto take = [&](const ip_prefix& address, const std::string& label) {
-    if (!label.empty() && is_wanted(label))
-      out.push_back(address);
+  const auto is_claim = [&](members::record one) { return !one.label.empty() && is_wanted(one.label); };
+  const auto take = [&](const ip_prefix& address, const std::string&) {
+    out.push_back(address);
     return true;
   };
   for (const auto& [name, set] : sets.read) {
     std::unique_lock lock{set->mutex};
     if (set->list.labelled() == 0)
       continue;
-    const std::string own{set->list.find(members::key_of(outer)).value_or(members::record{}).label};
+    if (is_claim(set->list.find(members::key_of(outer)).value_or(members::record{})))
+      out.push_back(outer);
     lock.unlock();
-    take(outer, own);
     if (outer.length < outer.address.bits())
-      walk_addresses(*set, outer, [](members::record one) { return !one.label.empty(); }, take);
+      walk_addresses(*set, outer, is_claim, take);
   }
   std::ranges::sort(out, {}, [](const ip_prefix& each) { return std::tie(each.address.octets, each.length); });
   out.erase(std::ranges::unique(out).begin(), out.end());
