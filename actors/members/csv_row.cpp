@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <ranges>
 
 namespace glocal::members {
 
@@ -20,7 +21,16 @@ char separator_of(std::string_view row) {
 }
 
 cell_list cells_of(std::string line, char separator, line_reader& lines) {
-  cell_list out(1);
+  constexpr std::size_t usual_cells = 16;
+  cell_list out;
+  out.reserve(usual_cells);
+  if (!line.contains('"')) {
+    for (const auto cell : std::views::split(line, separator))
+      out.emplace_back(std::string_view{cell});
+    out.resize(std::max<std::size_t>(out.size(), 1));
+    return out;
+  }
+  out.emplace_back();
   bool is_quoted = false;
   for (std::size_t bytes = 0;;) {
     for (std::size_t at = 0; at < line.size(); ++at) {

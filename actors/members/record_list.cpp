@@ -34,11 +34,30 @@ std::vector<std::uint32_t> order_by(std::size_t count, const auto& key_at) {
   return keys | std::views::transform(&sorted_key::place) | std::ranges::to<std::vector>();
 }
 
+/// Walks a list of views, with the bytes of those ahead already on their way into the cache.
+void each_view(const std::vector<std::string_view>& views, const auto& visit) {
+  constexpr std::size_t ahead = 12;
+  for (std::size_t at = 0; at < views.size(); ++at) {
+    __builtin_prefetch(views[std::min(at + ahead, views.size() - 1)].data());
+    visit(at, views[at]);
+  }
+}
+
+/// A loop that does nothing else waits for many cache misses at once.
+auto gathered(const auto& places, const auto& value_at) {
+  std::vector<decltype(value_at(places.front()))> out;
+  out.reserve(places.size());
+  for (const auto& place : places)
+    out.push_back(value_at(place));
+  return out;
+}
+
 } // namespace
 
 struct record_list::merged_record {
   std::uint32_t first = 0, terms = 0;
   rate_plan plan{};
+  std::uint8_t spelling_bytes = 0;
   /// In place of `terms`, where lines have different ones.
   std::unique_ptr<std::string> joined_terms{};
 };
@@ -157,19 +176,22 @@ void record_list::merge(merged_record& into, std::uint32_t index, conflicts& fou
 
 void record_list::put_addresses(member_list& to, const std::vector<std::uint32_t>& first_of, conflicts& found) const {
   for (const auto& family : addresses_) {
+    const auto sorted = gathered(order_by(family.size(), [&](std::uint32_t at) { return family[at].key(); }),
+                                 [&](std::uint32_t at) { return family[at]; });
+    const auto names = gathered(sorted, [&](const fixed_address& one) { return spelling_at(first_of[one.entry]); });
     const fixed_address* first = nullptr;
-    for (const auto index : order_by(family.size(), [&](std::uint32_t at) { return family[at].key(); })) {
-      const auto& one = family[index];
+    each_view(names, [&](std::size_t at, std::string_view name) {
+      const auto& one = sorted[at];
       if (first == nullptr || first->key() != one.key()) {
         first = &one;
-        to.put({one.key(), spelling_at(first_of[one.entry])});
+        to.put({one.key(), name});
       } else if (first_of[first->entry] != first_of[one.entry]) {
         found.note(one.line, [&] {
           return text_of(one.key()) + " has the name " + in_quotes(spelling_at(one.entry)) + " here, and " +
                  in_quotes(spelling_at(first->entry)) + " earlier";
         });
       }
-    }
+    });
   }
 }
 
@@ -178,24 +200,33 @@ expected<member_list, bad_line> record_list::members() const {
   std::vector<merged_record> records;
   std::vector<std::uint32_t> first_of(entries_.size());
   records.reserve(entries_.size());
-  for (const auto index : order_by(entries_.size(), [this](std::uint32_t at) { return key_at(at); })) {
-    if (records.empty() || key_at(records.back().first) != key_at(index))
-      records.push_back({index, entries_[index].terms, entries_[index].plan});
-    else
-      merge(records.back(), index, found);
-    first_of[index] = records.back().first;
-  }
+  const auto order = order_by(entries_.size(), [this](std::uint32_t at) { return key_at(at); });
+  const auto sorted = gathered(order, [this](std::uint32_t at) { return entries_[at]; });
+  const auto key_of_entry = [this](const entry& one) { return std::string_view{text_}.substr(one.at, one.key_bytes); };
+  std::vector<std::string_view> keys;
+  keys.reserve(entries_.size());
+  each_view(gathered(sorted, key_of_entry), [&](std::size_t at, std::string_view key) {
+    if (keys.empty() || keys.back() != key) {
+      keys.push_back(key);
+      records.push_back({order[at], sorted[at].terms, sorted[at].plan, sorted[at].spelling_bytes});
+    } else {
+      merge(records.back(), order[at], found);
+    }
+    first_of[order[at]] = records.back().first;
+  });
   member_list out;
   put_addresses(out, first_of, found);
   if (found.first)
     return unexpected{std::move(*found.first)};
-  for (const auto& each : records) {
-    const auto key = key_at(each.first), spelling = spelling_at(each.first);
-    out.put({key, name_in(key) == spelling ? std::string_view{} : spelling, each.plan});
-  }
-  for (const auto& each : records)
-    if (const auto& terms = each.joined_terms ? *each.joined_terms : terms_[each.terms].first; !terms.empty())
-      out.put({terms_key(name_in(key_at(each.first)).value_or("")), terms});
+  each_view(keys, [&](std::size_t at, std::string_view key) {
+    const std::string_view spelling{key.data() + key.size(), records[at].spelling_bytes};
+    out.put({key, name_in(key) == spelling ? std::string_view{} : spelling, records[at].plan});
+  });
+  each_view(keys, [&](std::size_t at, std::string_view key) {
+    const auto& its = records[at];
+    if (const auto& terms = its.joined_terms ? *its.joined_terms : terms_[its.terms].first; !terms.empty())
+      out.put({terms_key(name_in(key).value_or("")), terms});
+  });
   return out;
 }
 

@@ -11,7 +11,7 @@ import time
 from typing import Any
 
 from benchmarks.bench_subscribers.bench_subscribers import FIRST, HERE, peak_mib
-from testbed import ClusterFile, Failure, Lab
+from testbed import ClusterFile, Failure, Lab, eventually
 
 SITES = [f"site-{number}" for number in range(100)]
 
@@ -47,6 +47,9 @@ def main() -> None:
         lab.up(file)
         billing = lab.write("billing.csv", export(records))
         print(f"{records} records load in {timed(lab, 'subscriber', 'load', billing)[0]:.2f} s", flush=True)
+        began = time.monotonic()
+        eventually(lambda: bool(lab.api("edge").json("subscribers/edge?wanted=user0@example.net")["subscribers"]), "it has them", 600)
+        print(f"their plans hold {time.monotonic() - began:.2f} s later", flush=True)
         before = revisions(lab)
         again_s = timed(lab, "subscriber", "load", billing)[0]
         written = sum(before.get(key) != version for key, version in revisions(lab).items())
