@@ -25,6 +25,7 @@ public:
   /// What a NAT without zones on its outside has made this tuple of.
   [[nodiscard]] std::optional<five_tuple> original_of(const five_tuple& translated) const;
   void forget(const model::zoned_tuple& original);
+  using session_table::forget;
   /// Sets or clears the mark that grants bypass, of the entry that has this tuple in either direction.
   void mark(const five_tuple& tuple, bool grants);
   /// The entry that has this tuple in either direction, in any zone. Null if there is none.
