@@ -1,10 +1,10 @@
 // trace: what happens to packets of a running cluster, and what would happen to one.
 
+#include "node/answers/sets.hpp"
 #include "node/config/config.hpp"
 #include "node/config/config_report.hpp"
 #include "tools/glocal/answers.hpp"
 #include "tools/glocal/clusters.hpp"
-#include "tools/glocal/sets/set_commands.hpp"
 #include "tools/glocal/trace/foretell.hpp"
 #include "tools/glocal/trace/trace_text.hpp"
 #include "tools/glocal/trace/trace_view.hpp"
@@ -112,7 +112,7 @@ void name_subscribers(const node::cluster_state& state, const five_tuple& packet
     api::trace_step step{.trace = beside->trace, .at_ns = beside->at_ns, .node = edge, .what = "subscriber"};
     step.fields = {{"name", {fields::to_json(one->label)}}, {"receives", {fields::to_json(receives)}}};
     if (one->plan)
-      step.fields["plan"] = {fields::to_json(plan_cell(one->plan))};
+      step.fields["plan"] = {fields::to_json(members::plan_text(*one->plan))};
     steps.insert(beside, std::move(step));
   }
 }
