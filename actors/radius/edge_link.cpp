@@ -25,7 +25,7 @@ edge_link::edge_link(runtime::observed_actor& owner, runtime::transport transpor
 }
 
 void edge_link::ask(const std::string& name, runtime::wire_message question, std::chrono::milliseconds within,
-                    std::function<void(std::optional<edge_reply>)> then) {
+                    const std::function<void(std::optional<edge_reply>)>& then) {
   runtime::request(&owner_, transport_, {name, follower_name(name)}, std::move(question), within)
       .then([then](const runtime::wire_message& reply) { then(reply_in(reply)); },
             [then](const caf::error&) { then(std::nullopt); });

@@ -49,7 +49,7 @@ private:
 
   /// @param then gets nothing if the edge does not answer in time.
   void ask(const std::string& name, runtime::wire_message question, std::chrono::milliseconds within,
-           std::function<void(std::optional<edge_reply>)> then);
+           const std::function<void(std::optional<edge_reply>)>& then);
   void tell_more(const std::string& name);
 
   runtime::observed_actor& owner_;

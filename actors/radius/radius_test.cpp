@@ -12,6 +12,7 @@
 
 #include <fstream>
 #include <random>
+#include <ranges>
 
 #include <unistd.h>
 

@@ -8,7 +8,10 @@ namespace glocal::actors {
 using std::chrono::milliseconds;
 
 chore_actor::chore_actor(caf::actor_config& config, std::string name, std::vector<chore> chores)
-    : runtime::observed_actor{config, chore_state::kind, std::move(name)}, chores_{std::move(chores)} {}
+    : runtime::observed_actor{config, chore_state::kind, std::move(name)}, chores_{std::move(chores)} {
+  for (const auto& each : chores_)
+    state_.done.emplace(each.name, 0);
+}
 
 caf::behavior chore_actor::make_behavior() {
   constexpr milliseconds latest_first_turn = std::chrono::minutes{10};

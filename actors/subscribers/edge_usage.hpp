@@ -12,7 +12,7 @@
 namespace glocal::actors {
 
 struct usage_state {
-  static constexpr const char* kind = "usage_writer";
+  static constexpr const char* kind = "usage writer";
   std::uint64_t subscribers = 0, writes = 0;
   /// Those that wait in the file, and why.
   std::uint64_t waiting_rows = 0;

@@ -2,6 +2,7 @@
 
 #include "actors/model/codec.hpp"
 #include "actors/model/keys.hpp"
+#include "base/log.hpp"
 #include "base/random.hpp"
 #include "node/api/catalogue_store.hpp"
 #include "node/api/version_check.hpp"

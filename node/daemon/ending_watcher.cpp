@@ -80,7 +80,7 @@ void ending_watcher::pass_on() {
   const auto monotonic = [now, wall_time = cluster_clock::now()](auto came, model::flow_ending::time_point when) {
     return std::min(came, now + (when - wall_time));
   };
-  const auto selection_of = [&](auto orders) {
+  const auto selection_of = [&](const auto& orders) {
     const auto monotonic_ns = [&](auto came, model::flow_ending::time_point when) {
       const std::chrono::nanoseconds since_boot = monotonic(came, when).time_since_epoch();
       return static_cast<std::uint64_t>(std::max<std::int64_t>(since_boot.count(), 0));

@@ -91,7 +91,8 @@ int line_upload::read_file(
   return bad ? failed : done;
 }
 
-int line_upload::complain_of(node_reply reply) const {
+int line_upload::complain_of(const node_reply& refusal) const {
+  auto reply = refusal;
   if (const auto bad = fields::from_json<api::refused_set_line>(reply.text); bad && bad->line - 1 < lines_.size())
     reply.error = fmt::format("{}:{}: {}; nothing was changed", file_, lines_[bad->line - 1], bad->cause);
   return cli::complain_of(reply);

@@ -18,6 +18,11 @@ public:
   };
   /// Runs in a thread of its own. The answer is the upload's id.
   using sender = std::function<replied<std::string>(piece)>;
+  template <class Answer>
+  [[nodiscard]] static replied<std::string> id_in(const replied<Answer>& reply) {
+    const node_reply& outcome = reply;
+    return {outcome, reply.body.upload};
+  }
   /// How the node counts the lines that it refuses.
   enum class numbering : std::uint8_t { by_piece, through };
 
@@ -34,7 +39,7 @@ public:
   /// What has not been sent.
   [[nodiscard]] piece take_rest() { return {std::exchange(text_, {}), id_}; }
   /// Prints a refusal, with the file's line if it names one. @return the exit code.
-  [[nodiscard]] int complain_of(node_reply reply) const;
+  [[nodiscard]] int complain_of(const node_reply& refusal) const;
 
 private:
   /// Waits for the piece that travels, if one does. False after a refusal.

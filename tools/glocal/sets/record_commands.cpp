@@ -94,7 +94,7 @@ int record_load(const set_options& options, const record_options& wanted) {
   line_upload upload{options.file, line_upload::numbering::through, [&](line_upload::piece next) {
                        const record_piece_request body{std::move(next.text), next.upload};
                        const auto reply = nodes->ask(api::record_routes.upload, {.body = request_body(body)}, false);
-                       return replied<std::string>{reply, reply.body.upload};
+                       return line_upload::id_in(reply);
                      }};
   members::record_file_notes notes;
   code = upload.read_file([&](std::istream& file, const std::function<bool()>& goes_on) {

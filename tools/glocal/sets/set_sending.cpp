@@ -99,7 +99,7 @@ int set_send(const set_options& options, const std::string& verb) {
                      [&](line_upload::piece next) {
                        const members_request body{.members = std::move(next.text), .upload = next.upload};
                        const auto reply = nodes->ask(routes.upload, {.body = request_body(body)}, false);
-                       return replied<std::string>{reply, reply.body.upload};
+                       return line_upload::id_in(reply);
                      }};
   if ((code = options.file.empty() ? add_arguments(options, upload) : add_members_of_file(options, upload)) != done)
     return code;
