@@ -484,6 +484,7 @@ TEST_CASE("a backlog is bounded, keeps its order across a restart, and loses onl
   std::size_t added = 0;
   const auto more = [&] {
     std::vector<told> all;
+    all.reserve(100);
     for (std::size_t i = 0; i < 100; ++i)
       all.push_back({start, std::to_string(added + i), "kids"});
     return world.reports_of(all);
