@@ -5,7 +5,8 @@
 // An edge also reads the sets that no service names yet: they give labels, and a service that comes to name one is in
 // force at once. It reads none before it knows its services, which say how much of each it needs.
 //
-// A set that a service names stays in force when the store has lost it (set_lineage.hpp).
+// A set that a service names stays in force when the store has lost it (set_lineage.hpp). So do the holders and
+// the records, if any service names a set.
 //
 // Threading: thread-safe.
 
